@@ -146,13 +146,8 @@ test("a list is replayed after an import has shortened its hold", async () => {
   expect(await endsOf(books, list)).toEqual(["replayed", "replayed"]);
 });
 
-test("below level 6, only a list of none or one is booked", async () => {
-  const { books } = await openShop(":memory:", { levelMax: 5 });
-  await expect(endsOf(books, { a: deposit, b: deposit })).rejects.toMatchObject({
-    code: "ERR_FORMAT_LEVEL",
-    outcome: "none",
-    message: expect.stringMatching(/atomic: true needs level 6.*--level-max=6/),
-  });
+test("a list may have no entry, or one", async () => {
+  const { books } = await openShop();
   expect([await endsOf(books, {}), await endsOf(books, { a: deposit })]).toEqual([[], ["booked"]]);
   expect(await keysOf(books)).toEqual(["top-up", "a"]);
 });

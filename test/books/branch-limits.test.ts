@@ -1,19 +1,9 @@
-/** Guards and `upTo` over a branch from format level 6 on, and what happens when the level changes. */
-
-import { join } from "node:path";
-import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
 import type { Books, NewEntry } from "../../src/books/index.ts";
 import { post } from "../../src/books/writes/post.ts";
-import { nodePlatform } from "../../src/client/platform.ts";
-import { levelLatest } from "../../src/core/format-level.ts";
-import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
-import { ada, all, bob, codeOf, fees, line, openShop, watchedBooks } from "./shop.ts";
-
-afterAll(cleanUp);
-afterEach(() => void vi.restoreAllMocks());
+import { ada, bob, codeOf, fees, line, openShop, watchedBooks } from "./shop.ts";
 
 const [cash, cards] = [`${bob}:cash`, `${bob}:cards`];
 const payout = (more: object = {}): NewEntry => ({
@@ -29,11 +19,11 @@ const unchanged = async (books: Books, account: string): Promise<NewEntry> => ({
 });
 
 /** Bob has 100 USD in cash, and owes 30 USD on his cards. */
-async function openSeller(levelMax = levelLatest.number, path = ":memory:") {
-  const { books, ledger } = await openShop(path, { levelMax });
+async function openSeller() {
+  const { books, ledger } = await openShop();
   await books.update(cards, { min: "-1000" });
   await books.post("sales", { lines: [line("bank", cash, 100), line(cards, "bank", 30)] });
-  return { ledger, ...(await watchedBooks(ledger)) };
+  return watchedBooks(ledger);
 }
 
 test("the ledger judges a guard on the sum of a branch, and nothing is read first", async () => {
@@ -101,74 +91,8 @@ test("a copy is not judged again, and the retry of its original matches it", asy
   expect(await books.post("copy", entry)).toMatchObject({ replayed: true, lines: booked });
 });
 
-test("a client uses a raised level without reconnecting, and its earlier entries still match", async () => {
-  const path = join(temporaryFolder(), "raised.pacioli");
-  const { books, world, ledger } = await openSeller(5, path);
-  const message = expect.stringContaining("--level-max=6");
-  await expect(books.post("bound", bounded(1))).rejects.toMatchObject({
-    code: "accounts_below",
-    message,
-  });
-  await expect(books.post("all", payout())).rejects.toMatchObject({
-    code: "ERR_FORMAT_LEVEL",
-    message,
-  });
-  expect(await books.postMany([{ key: "all", entry: payout() }])).toMatchObject([
-    { code: "ERR_FORMAT_LEVEL" },
-  ]);
-  const entry = await unchanged(books, bob);
-  expect((await books.post("spread", entry)).expect).toHaveLength(3);
-  const idle = await watchedBooks(ledger);
-  await idle.books.post("before", { ...bounded(1), expect: [{ account: ada, min: "0 USD" }] });
-  await ledger.close();
-  const raised = await openLedger(path, { levelMax: 6 });
-  onTestFinished(() => raised.close());
-  world.ledger = idle.world.ledger = raised;
-
-  expect(await codeOf(books.post("bound", bounded(1)))).toBe("ok");
-  expect(await books.post("spread", entry)).toMatchObject({ replayed: true });
-  expect(await codeOf(books.post("spread", await unchanged(books, bob)))).toBe("key_reused");
-  const list = [
-    { key: "spread", entry },
-    { key: "bound", entry: bounded(1) },
-  ];
-  const replayed = { status: "replayed" };
-  expect(await books.postMany(list, { atomic: true })).toMatchObject([replayed, replayed]);
-  // This client has not been refused, so it only asks after a while.
-  const nowMs = nodePlatform.nowMs();
-  vi.spyOn(nodePlatform, "nowMs").mockReturnValue(nowMs + 1000);
-  expect((await idle.books.post("whole", await unchanged(books, bob))).expect).toHaveLength(1);
-});
-
-test("after a restore to a lower level, guards are read first again", async () => {
-  const [{ books, world }, lower] = [await openSeller(), await openSeller(5)];
-  expect(await codeOf(books.post("before", bounded(1)))).toBe("ok");
-  world.ledger = lower.ledger;
-  const entries = [await unchanged(books, bob), bounded(1), payout()];
-  expect(await books.postMany(entries.map((entry, at) => ({ key: `${at}`, entry })))).toMatchObject(
-    [{ status: "booked" }, { code: "accounts_below" }, { code: "ERR_FORMAT_LEVEL" }],
-  );
-  expect((await books.entry("0"))!.expect).toHaveLength(3);
-});
-
-test("entries keep their order when the ledger turns out to lack marks", async () => {
-  const [{ books, world }, lower] = [await openSeller(), await openSeller(5)];
-  world.ledger = lower.ledger;
-  const guarded = (amount: number): NewEntry => ({
-    lines: [line("bank", ada, amount)],
-    expect: [{ account: ada, min: "0 USD" }],
-  });
-  const entries = [guarded(10), guarded(20), { lines: [line(ada, "bank", 130)] }, guarded(5)];
-  const results = await books.postMany(entries.map((entry, at) => ({ key: `${at}`, entry })));
-  expect(results.map(({ status }) => status)).toEqual(new Array(4).fill("booked"));
-  const keys = (await all(books.entries({ account: ada }))).map(({ key }) => key);
-  expect(keys).toEqual(["top-up", "0", "1", "2", "3"]);
-});
-
-test("once the ledger has taken marks, guarded and plain entries share a request", async () => {
+test("guarded and plain entries share a request", async () => {
   const { books, world } = await openSeller();
-  await books.post("first", bounded(1));
-  world.sent = [];
   await Promise.all([books.post("guarded", bounded(1)), books.post("plain", { lines: [] })]);
   expect(world.sent).toEqual([Operation.postEntries]);
 });

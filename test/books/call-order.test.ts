@@ -5,6 +5,7 @@ import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { Connection } from "../../src/client/connection.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Pace } from "../../src/client/pace.ts";
+import { Queue } from "../../src/client/queue.ts";
 import { DueHolds } from "../../src/consensus/due-holds.ts";
 import { Primary } from "../../src/consensus/primary.ts";
 import { headerSize } from "../../src/core/limits.ts";
@@ -17,10 +18,9 @@ import { cleanUp, startFresh, temporaryFolder } from "../support/processes/serve
 import { times } from "./items.ts";
 import { ada, all, bob, chart, codeOf, line } from "./shop.ts";
 
-const ports = new Map<number, number>();
+let port: number;
 beforeAll(async () => {
-  for (const level of [6, 7])
-    ports.set(level, (await startFresh({ args: [`--level-max=${level}`] })).server.port);
+  port = (await startFresh()).server.port;
 });
 afterEach(() => void vi.restoreAllMocks());
 afterAll(cleanUp);
@@ -30,10 +30,10 @@ const turn = () => new Promise((resolve) => setImmediate(resolve));
 const { send } = Connection.prototype;
 let opened = 0;
 
-function connect(level: number, onRequest?: (report: { operation: number }) => void) {
+function connect(onRequest?: (report: { operation: number }) => void) {
   const client = createClient({
     cluster_id: 0n,
-    replica_addresses: [ports.get(level)!],
+    replica_addresses: [port],
     onRequest,
   });
   onTestFinished(() => client.destroy());
@@ -41,15 +41,17 @@ function connect(level: number, onRequest?: (report: { operation: number }) => v
 }
 
 /** Two books of one client, which sends as soon as the order allows. `other` is the first book of another client. */
-async function setUp(level: number) {
+async function setUp(hasWindow = true) {
+  // Without a window, the client treats the server as it does an embedded ledger.
+  vi.spyOn(Queue.prototype, "wantsWindow", "get").mockReturnValue(hasWindow);
   vi.spyOn(Pace.prototype, "nextAtMs", "get").mockReturnValue(0);
-  const client = connect(level);
+  const client = connect();
   const book = `b${opened++}`;
   const books = await openBooks(client, { book, chart });
   const second = await openBooks(client, { book: `${book}-2`, chart });
   for (const each of [books, second])
     for (const name of [ada, bob]) await each.post(name, topUp(name));
-  return { books, second, book, other: await openBooks(connect(level), { book }) };
+  return { books, second, book, other: await openBooks(connect(), { book }) };
 }
 
 /**
@@ -102,7 +104,10 @@ async function expectInTurn(books: Books, second: Books, entry: NewEntry, posted
   expect(elsewhere.recorded > (await last).recorded).toBe(true);
 }
 
-describe.each([6, 7])("at level %i", (level) => {
+describe.each([
+  ["one request in flight", false],
+  ["a window", true],
+])("with %s", (_, hasWindow) => {
   test.each([
     [ada, topUp(), "2.00 USD"],
     ["wallets", topUp(), "3.00 USD"],
@@ -112,7 +117,7 @@ describe.each([6, 7])("at level %i", (level) => {
     ["wallets:62", { lines: times(63, (at) => line("bank", `wallets:${at}`, 1)) }, "1.00 USD"],
     ["wallets:63", { lines: times(64, (at) => line("bank", `wallets:${at}`, 1)) }, "1.00 USD"],
   ])("the balance of %s shows an earlier post that nobody awaits", async (name, entry, posted) => {
-    const { books } = await setUp(level);
+    const { books } = await setUp(hasWindow);
     const release = delay("writes");
     const calls = Promise.all([books.post("new", entry), books.balance(name, "USD")]);
     await release();
@@ -122,7 +127,7 @@ describe.each([6, 7])("at level %i", (level) => {
   test.each([32, 64])(
     "a balance shows the last of %i + 1 posts that nobody awaits",
     async (count) => {
-      const { books } = await setUp(level);
+      const { books } = await setUp(hasWindow);
       const release = delay("writes");
       const posts = times(count + 1, (at) => books.post(`${at}`, topUp(at < count ? bob : ada)));
       const calls = Promise.all([books.balance(ada, "USD"), ...posts]);
@@ -132,7 +137,7 @@ describe.each([6, 7])("at level %i", (level) => {
   );
 
   test("a read shows a post whose outcome was unknown", async () => {
-    const { books } = await setUp(level);
+    const { books } = await setUp(hasWindow);
     const release = delay("writes");
     const post = books.post("new", topUp(), { timeoutMs: 1 });
     await expect(post).rejects.toMatchObject({ outcome: "unknown" });
@@ -142,7 +147,7 @@ describe.each([6, 7])("at level %i", (level) => {
   });
 
   test("a read does not show a later post", async () => {
-    const { books } = await setUp(level);
+    const { books } = await setUp(hasWindow);
     const release = delay("reads");
     const balance = books.balance(ada, "USD");
     await turn();
@@ -153,7 +158,7 @@ describe.each([6, 7])("at level %i", (level) => {
   });
 
   test("a read does not show a post that was called after the read before it had ended", async () => {
-    const { books } = await setUp(level);
+    const { books } = await setUp(hasWindow);
     const read = () => books.balance(ada, "USD");
     const [first] = await apart([read]);
     const release = delay("reads");
@@ -166,8 +171,8 @@ describe.each([6, 7])("at level %i", (level) => {
   });
 
   test("a read sees no older state than an earlier one of another book", async () => {
-    const { books, second, book, other } = await setUp(level);
-    const otherSecond = await openBooks(connect(level), { book: `${book}-2` });
+    const { books, second, book, other } = await setUp(hasWindow);
+    const otherSecond = await openBooks(connect(), { book: `${book}-2` });
     await otherSecond.post("ready", topUp(bob));
     const release = delay("reads", `${book}-2`);
     const reads = await apart([second, books].map((each) => () => each.balance(ada, "USD")));
@@ -182,13 +187,13 @@ describe.each([6, 7])("at level %i", (level) => {
   });
 
   test("a post that must be sent again keeps its turn", async () => {
-    const { books, second } = await setUp(level);
+    const { books, second } = await setUp(hasWindow);
     await books.post("hold", { hold: {}, lines: times(200, () => line("bank", ada, 1)) });
     await expectInTurn(books, second, { settles: "hold" }, "201.00 USD");
   });
 
   test("skipped writes keep their turn when the post before them is aborted", async () => {
-    const { books } = await setUp(level);
+    const { books } = await setUp(hasWindow);
     await books.post("hold", { hold: {}, lines: times(200, () => line("bank", ada, 1)) });
     const stop = new AbortController();
     const requests = new Set<string>();
@@ -211,7 +216,7 @@ describe.each([6, 7])("at level %i", (level) => {
   test.each(["a changed chart", "an entry that needs more room"])(
     "posts keep their order behind %s",
     async (cause) => {
-      const { books, other } = await setUp(level);
+      const { books, other } = await setUp(hasWindow);
       const lines = times(200, (at) => line("bank", `wallets:${at}`, 1));
       await books.post("hold", { hold: {}, lines });
       const changes = cause === "a changed chart";
@@ -220,7 +225,7 @@ describe.each([6, 7])("at level %i", (level) => {
       const keys = times(12, (at) => `${at}`);
       const entryOf = (key: string) => (key === "2" && !changes ? { settles: "hold" } : topUp());
       const posts = await apart(keys.map((key) => () => books.post(key, entryOf(key))));
-      expect(await release()).toBe(level === 7 ? lanesMax : 1);
+      expect(await release()).toBe(hasWindow ? lanesMax : 1);
       expect((await Promise.all(posts)).filter(({ replayed }) => replayed)).toEqual([]);
       expect((await all(books.entries())).map(({ key }) => key).slice(3)).toEqual(keys);
     },
@@ -249,8 +254,8 @@ test("a post keeps its turn while more holds are overdue than its op can end", a
   expect(sent).toEqual([Operation.postEntries, Operation.postEntries, Operation.readBook]);
 });
 
-test("a post gives up its turn if it needs a new chart", async () => {
-  const { books, other } = await setUp(7);
+test("a skipped post does not hold up the read of the chart that it needs", async () => {
+  const { books, other } = await setUp();
   await books.post("hold", { hold: {}, lines: times(200, () => line("bank", ada, 1)) });
   const [both] = await apart([
     () =>
@@ -264,7 +269,7 @@ test("a post gives up its turn if it needs a new chart", async () => {
 });
 
 test("a read waits for no write to other accounts or books", async () => {
-  const { books, second } = await setUp(7);
+  const { books, second } = await setUp();
   const release = delay("writes");
   const post = books.post("new", topUp());
   expect((await books.balance(bob, "USD")).posted).toBe("1.00 USD");
@@ -274,7 +279,7 @@ test("a read waits for no write to other accounts or books", async () => {
 });
 
 test("reads overlap, and a write to other accounts does not wait for them", async () => {
-  const { books } = await setUp(7);
+  const { books } = await setUp();
   const release = delay("reads");
   const reads = await apart(times(12, () => () => books.balance(bob, "USD")));
   await books.post("new", topUp());
@@ -283,9 +288,9 @@ test("reads overlap, and a write to other accounts does not wait for them", asyn
 });
 
 test("a new client's first post needs no read", async () => {
-  const { book } = await setUp(7);
+  const { book } = await setUp();
   const sent: number[] = [];
-  const client = connect(7, ({ operation }) => sent.push(operation));
+  const client = connect(({ operation }) => sent.push(operation));
   const books = await openBooks(client, { book });
   sent.length = 0;
   await books.post("new", topUp());
@@ -293,7 +298,7 @@ test("a new client's first post needs no read", async () => {
 });
 
 test("random calls keep their order through new charts, aborts and lost connections", async () => {
-  const { books, second, other } = await setUp(7);
+  const { books, second, other } = await setUp();
   const random = new Prng(1);
   vi.spyOn(Connection.prototype, "send").mockImplementation(function (this: Connection, bytes) {
     send.call(this, bytes);

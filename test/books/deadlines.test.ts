@@ -11,10 +11,9 @@ const hour = 3600;
 const [friday, saturday, sunday] = ["2025-03-07", "2025-03-08", "2025-03-09"];
 
 /** On Friday noon, Ada reserves 1 for an hour, 20 for a day, and 300 for a week. Nothing runs until Monday. */
-async function afterWeekend(levelMax: number, carts = 0) {
+async function afterWeekend(hasPart: boolean, carts = 0) {
   const clock = { nowMs: Date.UTC(2025, 2, 7, 11), requests: 0 };
   const ledger = await openLedger(":memory:", {
-    levelMax,
     now: () => clock.nowMs,
     onRequest: () => {
       clock.requests += 1;
@@ -30,16 +29,19 @@ async function afterWeekend(levelMax: number, carts = 0) {
   const { recorded } = await hold("day", 20, 24 * hour);
   await hold("week", 300, 7 * 24 * hour);
   await Promise.all(times(carts, (cart) => hold(`${cart}`, 1, 7 * 24 * hour)));
-  if (levelMax > 4)
+  if (hasPart)
     await books.post("part", { settles: "day", action: "increase", lines: [line(ada, bob, 0)] });
   clock.nowMs += 72 * hour * 1000;
   const deadline = momentOf("recorded", recorded) + 86_400_000_000_000n;
   return { books, clock, before: momentText(deadline - 1n), at: momentText(deadline) };
 }
 
-describe.each([4, 5])("at level %i", (level) => {
+describe.each([
+  ["no hold has a part", false],
+  ["a hold has a part", true],
+])("when %s", (_, hasPart) => {
   test.each([ada, "wallets"])("the balance of %s holds nothing beyond a deadline", async (name) => {
-    const { books, before, at } = await afterWeekend(level);
+    const { books, before, at } = await afterWeekend(hasPart);
     const questions = [
       [{ through: friday }, 320],
       [{ through: saturday }, 300],
@@ -62,7 +64,7 @@ describe.each([4, 5])("at level %i", (level) => {
   });
 
   test("an entry is expired from its deadline on, in every list", async () => {
-    const { books, before, at } = await afterWeekend(level);
+    const { books, before, at } = await afterWeekend(hasPart);
     const openAt = async (knownAt: string) => {
       const filter = { state: "held", knownAt } as const;
       const listed = await all(books.entries(filter));
@@ -82,7 +84,7 @@ describe.each([4, 5])("at level %i", (level) => {
 });
 
 test("a past balance does not fetch the holds that were still running", async () => {
-  const { books, clock, at } = await afterWeekend(5, 3000);
+  const { books, clock, at } = await afterWeekend(true, 3000);
   for (const when of [{ through: saturday }, { knownAt: at }]) {
     clock.requests = 0;
     expect((await books.balance(ada, "USD", when)).held).toBe("3300.00 USD");

@@ -1,44 +1,22 @@
-/** What calls to books report when the ledger has no books, or does not answer. */
+/** What calls to books report when the ledger does not answer, or evicts their client. */
 
 import { getEventListeners } from "node:events";
-import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { type Books, openBooks, RequestError } from "../../src/books/index.ts";
 import { clientOver, type ExtendedClient } from "../../src/client/client.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
-import { levelLatest } from "../../src/core/format-level.ts";
-import { openLedger } from "../../src/embedded/index.ts";
 import { MemoryClock } from "../../src/embedded/memory-clock.ts";
 import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { stopTime } from "../client/harness.ts";
-import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { ada, all, chart, codeOf, line, openShop } from "./shop.ts";
 
 afterEach(() => void vi.useRealTimers());
 afterAll(cleanUp);
 
 const entry = { lines: [line("bank", ada, 1)] };
-
-test("a file at level 3 says how to raise it, and its ledger stays usable", async () => {
-  const path = join(temporaryFolder(), "old.pacioli");
-  const ledger = await openLedger(path, { levelMax: 3 });
-  await expect(openBooks(ledger)).rejects.toMatchObject({
-    code: "ERR_FORMAT_LEVEL",
-    outcome: "none",
-  });
-  expect(await ledger.lookupAccounts([1n])).toEqual([]);
-  await ledger.close();
-  await expect(openBooks(path)).rejects.toThrow(
-    /it is 3, and this needs 4.*openBooks\(path, \{ levelMax: 4 \}\)/,
-  );
-  await (await openBooks(path, { levelMax: 4 })).close();
-  const books = await openBooks(path);
-  await books.define(chart);
-  expect(await books.post("first", entry)).toMatchObject({ by: "", verified: false });
-  await books.close();
-});
 
 /** Books with a timeout of a second, whose ledger receives nothing until `resume`. */
 async function stalled({ knowsPoster = true } = {}) {
@@ -306,12 +284,11 @@ test("a write that is aborted as an evicted client hands it back is not sent aga
   expect((await all(books.entries())).map(({ key }) => key)).toEqual(["top-up", "first", "kept"]);
 });
 
-test("a client of an older package cannot vouch that an aborted write has had no effect", async () => {
+test("a write that is aborted just after its request has executed has the outcome unknown", async () => {
   const shop = await openShop();
   const stop = new AbortController();
   const send: SendRequest = async (request, onQueued) => {
     const reply = await senderOf(shop.ledger)!(request);
-    // Such a ticket says "not sent" as soon as the request has ended.
     onQueued?.({ mayExecute: () => true, abandon: () => {} });
     if (request.operation === Operation.postEntries && onQueued !== undefined) stop.abort();
     return reply;
@@ -325,12 +302,8 @@ test("a client of an older package cannot vouch that an aborted write has had no
 });
 
 /** Books whose client has `reconnect`. The next request with that operation meets an eviction, and a restored ledger. */
-async function evictedAt(
-  operation: number,
-  outcome: "none" | "unknown",
-  levelMax = levelLatest.number,
-) {
-  const [lost, restored] = [await openShop(), await openShop(":memory:", { levelMax })];
+async function evictedAt(operation: number, outcome: "none" | "unknown") {
+  const [lost, restored] = [await openShop(), await openShop()];
   let [real, epoch, evicts] = [senderOf(lost.ledger)!, 1, false];
   const send: SendRequest = async (request, onQueued) => {
     if (!evicts || request.operation !== operation) return real(request, onQueued);
@@ -382,12 +355,6 @@ test("a replay whose entry a restore takes away names the restore, and blames no
   });
 });
 
-test("an eviction during the question for the level does not fail the entry that waits", async () => {
-  const { books, restored } = await evictedAt(Operation.postEntries, "unknown", 5);
-  await books.post("guarded", { ...entry, expect: [{ account: ada, min: "0 USD" }] });
-  expect(await restored.entry("guarded")).toMatchObject({ state: "posted" });
-});
-
 /** The next request executes, but an eviction takes its reply. */
 async function booksBeforeEviction(fails: "never" | "at once" | "after the repeat") {
   const shop = await openShop();
@@ -403,8 +370,7 @@ async function booksBeforeEviction(fails: "never" | "at once" | "after the repea
     throw new RequestError("ERR_CLIENT_EVICTED", "unknown");
   };
   const lastReply = () => ({ ...real.lastReply!(), epoch });
-  const { levelSeen } = real;
-  const session = { lastReply, levelSeen, firstEpoch: () => epoch, lineage: () => 0 };
+  const session = { lastReply, firstEpoch: () => epoch, lineage: () => 0 };
   const books = await openBooks(withSender(Object.assign(send, session), {}));
   await books.post("first", entry);
   evicts = true;
@@ -430,8 +396,8 @@ test.each([
 
 test("a list stays unknown if it fails after its own entry was replayed", async () => {
   const { books } = await booksBeforeEviction("after the repeat");
-  // The second entry has a used key, and the read that would explain its refusal fails.
-  const other = { lines: [line("bank", ada, 2)] };
+  // The second entry has a used key, and the read fails that would show whether an import has copied it.
+  const other = { lines: [line("bank", ada, 2)], hold: { seconds: 60 } };
   const call = books.postMany([
     { key: "new", entry },
     { key: "first", entry: other },

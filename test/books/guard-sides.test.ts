@@ -1,4 +1,4 @@
-/** The side of guards, and the holds that they count, from format level 7. laws.test.ts has random cases. */
+/** The side of guards, and the holds that they count. laws.test.ts has random cases. */
 import { afterEach, expect, test, vi } from "vitest";
 import {
   type Books,
@@ -201,27 +201,8 @@ test("a strict book demands a side, but answers the retry of a booked entry", as
     expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");
 });
 
-test.each([5, 6])("at level %i, a side is refused and books nothing", async (levelMax) => {
-  const books = await openSellers({ levelMax });
-  const entry = guarded(debit("ada:earnings", 1), owed);
-  const plain = { key: "plain", entry: { lines: [debit("ada:earnings", 1)] } };
-  const refusal = { code: "ERR_FORMAT_LEVEL", message: expect.stringContaining("--level-max=7") };
-  await expect(books.post("pay", entry)).rejects.toMatchObject(refusal);
-  if (levelMax === 6) {
-    const results = await books.postMany([plain, { key: "pay", entry }], { atomic: true });
-    expect(results).toMatchObject([{ code: "other_refused" }, refusal]);
-  }
-  expect(await books.postMany([{ key: "pay", entry }, plain])).toMatchObject([
-    refusal,
-    { status: "booked" },
-  ]);
-});
-
-test.each([
-  [6, ["CANNOT_BIND", "CANNOT_BIND", "WITHOUT_SIDE"]],
-  [7, ["WITHOUT_SIDE"]],
-])("at level %i, the library warns about doubtful guards", async (levelMax, codes) => {
-  const books = await openSellers({ levelMax });
+test("the library warns only about a guard whose side is unclear", async () => {
+  const books = await openSellers();
   const warn = vi.spyOn(Strictness.prototype, "warn");
   const account = "sellers:ada:owes";
   const hold = (guard: object) => ({
@@ -232,7 +213,5 @@ test.each([
   expect(warn).not.toHaveBeenCalled();
   for (const entry of [hold({ max: "99 EUR", exact: true }), guarded(debit("ada:earnings", 1))])
     await tried(books, entry);
-  expect(warn.mock.calls.map(([{ code }]) => code)).toEqual(
-    codes.map((code) => `PACIOLI_GUARD_${code}`),
-  );
+  expect(warn.mock.calls.map(([{ code }]) => code)).toEqual(["PACIOLI_GUARD_WITHOUT_SIDE"]);
 });

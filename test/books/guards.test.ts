@@ -1,5 +1,5 @@
 // @module-tag quick
-/** Below format level 6, an expectation holds for what `balance` shows, or is refused. See also branch-limits.test.ts. */
+/** An expectation holds for what `balance` shows. See also branch-limits.test.ts. */
 
 import { expect, test } from "vitest";
 import type { Line } from "../../src/books/index.ts";
@@ -8,19 +8,19 @@ import { ada, bob, codeOf, fees, line, openShop } from "./shop.ts";
 const bonus = `${ada}:bonus`;
 
 async function openGuarded() {
-  const { books } = await openShop(":memory:", { levelMax: 5 });
+  const { books } = await openShop();
   const post = (key: string, lines: Line[], expectation: object) =>
     codeOf(books.post(key, { lines, expect: [{ account: ada, ...expectation }] }));
   return { books, post };
 }
 
-test("a bound on a name with accounts below it is refused, unless it is exact", async () => {
+test("a bound counts the accounts below its name, unless it is exact", async () => {
   const { books, post } = await openGuarded();
   const max = "150.00 USD";
   expect(await post("alone", [line("bank", ada, 10)], { max })).toBe("ok");
-  expect(await post("opens", [line("bank", bonus, 400)], { max })).toBe("accounts_below");
+  expect(await post("opens", [line("bank", bonus, 400)], { max })).toBe("expectation_failed");
   await books.post("gift", { lines: [line("bank", bonus, 400)] });
-  expect(await post("branch", [line("bank", ada, 1)], { max })).toBe("accounts_below");
+  expect(await post("branch", [line("bank", ada, 1)], { max })).toBe("expectation_failed");
   expect(await post("exact", [line("bank", ada, 41)], { max, exact: true })).toBe(
     "expectation_failed",
   );
@@ -57,14 +57,11 @@ test("a fresh version of a branch works, also in a retry, and fails after any ch
 });
 
 test("a fresh version guards a group, a child beside its parent, and a move into a new account", async () => {
-  const { books, post } = await openGuarded();
+  const { books } = await openGuarded();
   const fresh = async (account: string) => ({
     account,
     version: (await books.balance(account, "USD")).version,
   });
-  expect(await post("only opens", [line("bank", bonus, 1)], await fresh(ada))).toBe(
-    "accounts_below",
-  );
   const entries = [
     async () => ({ lines: [line(ada, bonus, 1)], expect: [await fresh(ada)] }),
     async () => ({ lines: [line(ada, fees, 1)], expect: [await fresh("wallets")] }),
@@ -82,20 +79,6 @@ test("an exact version ignores the accounts below", async () => {
   const { version } = await books.balance(ada, "USD", { exact: true });
   await books.post("gift", { lines: [line("bank", bonus, 5)] });
   expect(await post("pay", [line(ada, fees, 1)], { version, exact: true })).toBe("ok");
-});
-
-test("a branch with more accounts than an entry can guard says so", async () => {
-  const { books, post } = await openGuarded();
-  const pockets = (count: number) =>
-    Array.from({ length: count }, (_, n) => line("bank", `${ada}:${n}`, 1));
-  for (const [count, code] of [
-    [47, "ok"],
-    [48, "accounts_below"],
-  ] as const) {
-    await books.post(`pockets-${count}`, { lines: pockets(count) });
-    const { version } = await books.balance(ada, "USD");
-    expect(await post(`pay-${count}`, [line(ada, fees, 1)], { version })).toBe(code);
-  }
 });
 
 test("a version of an account that no line names is in the one currency of the lines", async () => {

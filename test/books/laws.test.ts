@@ -3,15 +3,16 @@
  * ledger works out a figure: each compares its own decisions and balances. So a law can find a rule that is wrong in the
  * manual too.
  *
- * The rules of level 6 break three of these laws, which shows that the laws can fail.
+ * The last release, held at format level 6, breaks three of these laws. That shows that the laws can fail.
  */
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
 import { type Books, type NewEntry, openBooks, type Side } from "../../src/books/index.ts";
 import { readSums } from "../../src/books/reads/shared-sums.ts";
-import { openLedger } from "../../src/embedded/index.ts";
+import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { accountTypes, sideOf } from "../../src/protocol/books/account-types.ts";
+import { lastRelease, releasedLibrary, releasedModule } from "../releases/modules.ts";
 import { isNightly } from "../support/sweeps.ts";
 
 const amount = fc.integer({ min: 1, max: 100 });
@@ -207,8 +208,7 @@ const largerIsRefusedToo: Law = async (books, world) => {
 };
 
 /** Returns the error of the first world that breaks the law, or null. */
-async function breach(law: Law, levelMax: number): Promise<unknown> {
-  const ledger = await openLedger(":memory:", { levelMax });
+async function breach(law: Law, ledger: Ledger, open = openBooks): Promise<unknown> {
   let books = 0;
   const property = fc.asyncProperty(worlds, async (world) => {
     const accounts = Object.fromEntries(
@@ -219,7 +219,7 @@ async function breach(law: Law, levelMax: number): Promise<unknown> {
       currencies: { EUR: 0 },
       accounts: { ...accounts, bank: { type: "asset" as const } },
     };
-    await law((await openBooks(ledger, { book: `book-${++books}`, chart })) as Books, world);
+    await law((await open(ledger, { book: `book-${++books}`, chart })) as Books, world);
   });
   // A ledger holds only so many books, so no world is shrunk.
   const options = { seed: 93, numRuns: isNightly ? 600 : 40, endOnFailure: true };
@@ -235,7 +235,7 @@ test.each([
   ["holds and their captures pass no bound that refuses direct entries", holdsPassNoBound],
   ["if a payment is refused for its limit, so is a larger one", largerIsRefusedToo],
 ])("%s", async (_, law) => {
-  const error = await breach(law, 7);
+  const error = await breach(law, await openLedger(":memory:"));
   if (error !== null) throw error;
 });
 
@@ -244,7 +244,14 @@ test.each([
   ["holds pass a bound", holdsPassNoBound],
   ["a larger payment passes where a smaller one is refused", largerIsRefusedToo],
 ])("at level 6, %s", async (_, law) => {
-  expect(await breach(law, 6)).toMatchObject({ cause: { name: "AssertionError" } });
+  const released = releasedModule<{ openLedger: typeof openLedger }>(
+    lastRelease,
+    "embedded/index.js",
+  );
+  const ledger = await released.openLedger(":memory:", { levelMax: 6 });
+  expect(await breach(law, ledger, releasedLibrary(lastRelease).openBooks)).toMatchObject({
+    cause: { name: "AssertionError" },
+  });
 });
 
 /** Of a firm's four accounts. A line `out` moves the firm towards its bound, and one `back` away from it. */

@@ -2,7 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { type NewEntry, openBooks } from "../../src/books/index.ts";
+import type { NewEntry } from "../../src/books/index.ts";
+import { lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
@@ -15,7 +16,7 @@ test("the example finds the entries that passed a limit at level 6, and no other
     "sellers:*:earnings": { type: "liability" },
     "sellers:*:owes": { type: "asset" },
   } as const;
-  const books = await openBooks(path, { levelMax: 6 });
+  const books = await releasedLibrary(lastRelease).openBooks(path, { levelMax: 6 });
   await books.define({ zone: "UTC", currencies: { EUR: 0 }, accounts });
   const post = (key: string, debit: string, amount: number, more: NewEntry = {}) => {
     const pair = amount > 0 ? { debit, credit: "bank" } : { debit: "bank", credit: debit };

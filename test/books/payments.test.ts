@@ -1,12 +1,9 @@
 /** Amounts that depend on a balance, parts of holds, `force` and frozen branches, one rule at a time. */
 import { join } from "node:path";
-import { afterAll, expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
-import { openLedger } from "../../src/embedded/index.ts";
-import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "./shop.ts";
-
-afterAll(cleanUp);
 
 const amounts = ({ lines }: { lines: { amount: string }[] }) => lines.map(({ amount }) => amount);
 const usd = (...sums: number[]) => sums.map((sum) => `${sum.toFixed(2)} USD`);
@@ -308,30 +305,4 @@ test.each<[string, object, number?]>([
     at,
     expect.stringContaining(text),
   ]);
-});
-
-test("at level 4, the error says how to raise it, and old holds then take parts", async () => {
-  const path = join(temporaryFolder(), "old.pacioli");
-  const ledger = await openLedger(path, { levelMax: 4 });
-  const old = await openBooks(ledger);
-  await old.define(chart);
-  await old.post("card", { hold: {}, lines: [line("bank", ada, 50)] });
-  const part: NewEntry = {
-    settles: "card",
-    action: "capture-part",
-    lines: [line("bank", ada, 20)],
-  };
-  for (const call of [() => old.post("part", part), () => old.update(ada, { frozenBelow: true })]) {
-    await expect(call()).rejects.toMatchObject({
-      code: "ERR_FORMAT_LEVEL",
-      outcome: "none",
-      message: expect.stringContaining("levelMax: 5"),
-    });
-  }
-  expect(await old.balance(ada, "USD")).not.toHaveProperty("incoming");
-  await ledger.close();
-  const books = await openBooks(path, { levelMax: 5 });
-  onTestFinished(() => books.close());
-  await books.post("part", part);
-  expect(await figures(books, ada)).toEqual([20, 0, 30]);
 });

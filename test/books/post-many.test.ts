@@ -1,13 +1,11 @@
 /** `postMany`: its results, its order, and what a failure leaves behind. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { type KeyedEntry, type NewEntry, openBooks, RequestError } from "../../src/books/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
-import { levelLatest } from "../../src/core/format-level.ts";
 import type { Outcome } from "../../src/core/request-error.ts";
-import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { ada, all, bob, chart, codeOf, line, openShop } from "./shop.ts";
+import { ada, all, bob, codeOf, line, openShop } from "./shop.ts";
 
 const deposit = { lines: [line("bank", bob, 1)] };
 const deposits = (length: number): KeyedEntry[] =>
@@ -59,70 +57,43 @@ test("entries keep their order across requests and reads, and are read at the ca
   expect(booked).toEqual(["top-up", "first", ...keys, "last"]);
 });
 
-test.each([
-  [5, "accounts_below"],
-  [levelLatest.number, "expectation_failed"],
-])(
-  "at level %i, a guard sees the accounts that earlier entries of its list open",
-  async (levelMax, code) => {
-    const { books } = await openShop(":memory:", { levelMax });
-    const { version } = await books.balance(ada, "USD");
-    const guarded = (account: string, guard: object): NewEntry => ({
-      lines: [line("bank", account, 1)],
-      expect: [{ account, ...guard }],
-    });
-    const max = "150.00 USD";
-    const entries = [
-      { lines: [line("bank", `${ada}:bonus`, 400)] },
-      { lines: [line("bank", `${ada}:typo`, "1,00 USD")] },
-      null as never,
-      guarded(ada, { version }),
-      guarded(ada, { max }),
-      guarded(ada, { max, exact: true }),
-      // A refused entry opens nothing.
-      { lines: [line(ada, `${bob}:bonus`, 999)] },
-      guarded(bob, { max }),
-      { lines: [line("bank", "wallets:zoe\u0308:bonus", 400)] },
-      guarded("wallets:zo\u00eb", { max }),
-    ];
-    const results = await books.postMany(
-      entries.map((entry, index) => ({ key: `${index}`, entry })),
-    );
-    expect(results.map((result) => ("code" in result ? result.code : result.status))).toEqual([
-      "booked",
-      "malformed",
-      "malformed",
-      "version_changed",
-      code,
-      "booked",
-      "below_minimum",
-      "booked",
-      "booked",
-      code,
-    ]);
-  },
-);
-
-test("a guard that waits for a failed request reads nothing, and holds up no other call", async () => {
-  const real = senderOf((await openShop(":memory:", { levelMax: 5 })).ledger)!;
-  let sent: number[] | null = null;
-  const send: SendRequest = async (request, onQueued) => {
-    if (sent?.push(request.operation) === 1) throw new RequestError("ERR_UNREACHABLE", "none");
-    return real(request, onQueued);
-  };
-  const books = await openBooks(withSender(Object.assign(send, { levelSeen: () => 5 }), {}));
-  await books.post("first", deposit);
-  sent = [];
-  const failed = books.postMany([
-    { key: "opens", entry: { lines: [line("bank", `${bob}:bonus`, 1)] } },
-    { key: "guarded", entry: { ...deposit, expect: [{ account: bob, max: "9.00 USD" }] } },
+test("a guard sees the accounts that earlier entries of its list open", async () => {
+  const { books } = await openShop();
+  const { version } = await books.balance(ada, "USD");
+  const guarded = (account: string, guard: object): NewEntry => ({
+    lines: [line("bank", account, 1)],
+    expect: [{ account, ...guard }],
+  });
+  const max = "150.00 USD";
+  const entries = [
+    { lines: [line("bank", `${ada}:bonus`, 400)] },
+    { lines: [line("bank", `${ada}:typo`, "1,00 USD")] },
+    null as never,
+    guarded(ada, { version }),
+    guarded(ada, { max }),
+    guarded(ada, { max, exact: true }),
+    // A refused entry opens nothing.
+    { lines: [line(ada, `${bob}:bonus`, 999)] },
+    guarded(bob, { max }),
+    { lines: [line("bank", "wallets:zoe\u0308:bonus", 400)] },
+    guarded("wallets:zo\u00eb", { max }),
+  ];
+  const results = await books.postMany(entries.map((entry, index) => ({ key: `${index}`, entry })));
+  expect(results.map((result) => ("code" in result ? result.code : result.status))).toEqual([
+    "booked",
+    "malformed",
+    "malformed",
+    "version_changed",
+    "expectation_failed",
+    "booked",
+    "below_minimum",
+    "booked",
+    "booked",
+    "expectation_failed",
   ]);
-  await expect(failed).rejects.toMatchObject({ code: "ERR_UNREACHABLE", outcome: "none" });
-  expect(sent).toEqual([Operation.postEntries]);
-  expect(await books.post("other", deposit)).toMatchObject({ replayed: false });
 });
 
-test("guards on names below which the list opens nothing share requests", async () => {
+test("the guarded entries of a list share requests", async () => {
   const real = senderOf((await openShop()).ledger)!;
   let requests = 0;
   const send: SendRequest = (request, onQueued) => {
@@ -167,18 +138,6 @@ test("a list that has a misshapen element books nothing", async () => {
 test("a book that is not defined refuses the whole call", async () => {
   const books = await openBooks((await openShop()).ledger, { book: "other" });
   expect(await codeOf(books.postMany(deposits(2)))).toBe("unknown_book");
-});
-
-test("an entry that needs a higher level is refused alone", async () => {
-  const ledger = await openLedger(":memory:", { levelMax: 4 });
-  onTestFinished(() => ledger.close());
-  const books = await openBooks(ledger);
-  await books.define(chart);
-  const entry = { lines: [{ ...line("bank", bob, 1), memo: "new" }] };
-  expect(await books.postMany([{ key: "new", entry }, ...deposits(1)])).toMatchObject([
-    { status: "refused", code: "ERR_FORMAT_LEVEL" },
-    { status: "booked" },
-  ]);
 });
 
 test.each<[number, Outcome, Outcome]>([

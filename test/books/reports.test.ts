@@ -4,17 +4,17 @@ import { HistoryChanged, openBooks, type ReportOptions } from "../../src/books/i
 import { openLedger } from "../../src/embedded/index.ts";
 import { addMembers, fillCompany, hotel, rail, secondYear, shrinkWindows } from "./company.ts";
 import { times } from "./items.ts";
-import { all, codeOf, line } from "./shop.ts";
+import { all, codeOf, line, withoutSums } from "./shop.ts";
 
 const usd = (...amounts: number[]) => amounts.map((amount) => `${amount.toFixed(2)} USD`);
 
-async function openCompany(levelMax = 5) {
+async function openCompany() {
   const world = { ms: Date.parse("2024-09-15T10:00:00Z"), requests: 0, onRequest: () => {} };
   const onRequest = (): void => {
     world.requests += 1;
     world.onRequest();
   };
-  const ledger = await openLedger(":memory:", { levelMax, now: () => world.ms, onRequest });
+  const ledger = await openLedger(":memory:", { now: () => world.ms, onRequest });
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger, { by: "clerk" });
   await fillCompany(books);
@@ -40,7 +40,8 @@ test("an income statement has the period's amounts, titles and other currencies"
 });
 
 test("another currency is found behind many accounts, without totals of groups", async () => {
-  const { books } = await openCompany(4);
+  withoutSums();
+  const { books } = await openCompany();
   const lines = Array.from({ length: 300 }, (_, at) => line("bank", `members:${at}`, "1 EUR"));
   await books.post("euros", { lines });
   expect((await books.report("income", "USD")).otherCurrencies).toEqual(["JPY"]);
@@ -70,7 +71,7 @@ test("columns cover the fiscal year so far, and are the same a year later", asyn
 });
 
 test("a balance sheet divides the net income at the fiscal year, whoever has changed that", async () => {
-  const { books, ledger } = await openCompany(4);
+  const { books, ledger } = await openCompany();
   const earnings = async (options?: ReportOptions) => {
     const sheet = await books.report("balance-sheet", "USD", options);
     return [sheet.yearFrom, sheet.retainedEarnings, sheet.currentEarnings, sheet.netIncome];

@@ -98,8 +98,8 @@ test("a client reconnects if a restore ends its session before it has heard of t
 test.each([
   ["keeps its session", false, 600_000],
   ["is over a million views back", true, 2_000_000],
-])("a client reconnects to 0.5.0 after a second restore that %s", async (_, endsSessions, view) => {
-  const world = new World(1, "9fd79128");
+])("a client reconnects after a second restore that %s", async (_, endsSessions, view) => {
+  const world = new World(1);
 
   async function script(): Promise<void> {
     await world.sleep(3000);

@@ -22,17 +22,11 @@ test.each(seeds(1, 30, 300))("the client keeps its promises in seed %i", sweep, 
   expect((await runSeed(seed)).rules.get("success")).toBeGreaterThan(0);
 });
 
-const oldServers = [
-  ...seeds(1, 10, 100).map((seed) => ["0.4.0", seed, "6217dd75"] as const),
-  ...seeds(0, 10, 100).map((seed) => ["0.5.0", seed, "9fd79128"] as const),
-  ...seeds(0, 10, 100).map((seed) => ["the last release", seed, lastRelease] as const),
-];
-
-test.each(oldServers)(
-  "so it does with servers of %s in seed %i",
+test.each(seeds(1, 10, 100))(
+  "so it does with servers of the last release in seed %i",
   sweep,
-  async (_, seed, release) => {
-    expect((await runSeed(seed, release)).rules.get("success")).toBeGreaterThan(0);
+  async (seed) => {
+    expect((await runSeed(seed, lastRelease)).rules.get("success")).toBeGreaterThan(0);
   },
 );
 

@@ -275,13 +275,3 @@ test("update refuses a shared limit that nothing would enforce", async () => {
   await expect(update("credit:acme", { maximum: null })).rejects.toThrow('no field "maximum"');
   await expect(update("credit:acme", "1")).rejects.toThrow("must be an object");
 });
-
-test("below level 8, define says how to raise the level, also in a dry run", async () => {
-  const { books } = await open(undefined, { levelMax: 7 });
-  for (const dryRun of [true, false]) {
-    await expect(books.define({ shared: creditLine }, { dryRun })).rejects.toMatchObject({
-      code: "ERR_FORMAT_LEVEL",
-      message: expect.stringContaining("shared limits need level 8"),
-    });
-  }
-});

@@ -5,7 +5,7 @@ import { createClient } from "../../src/client/index.ts";
 import { sectionsMax } from "../../src/protocol/books/bundle.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { preventOverlap } from "../support/pace.ts";
-import { cleanUp, ServerProcess, startFresh } from "../support/processes/server.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
 import { times } from "./items.ts";
 import { ada, all, chart, codeOf, line } from "./shop.ts";
 
@@ -21,11 +21,11 @@ beforeAll(async () => {
 afterAll(cleanUp);
 
 /** New books of one client. `sent` gets the operation of each later request. */
-async function tenants(count: number, { port } = shared) {
+async function tenants(count: number) {
   preventOverlap();
   const sent: number[] = [];
   const onRequest = ({ operation }: { operation: number }) => void sent.push(operation);
-  const client = createClient({ cluster_id: 0n, replica_addresses: [port], onRequest });
+  const client = createClient({ cluster_id: 0n, replica_addresses: [shared.port], onRequest });
   onTestFinished(() => client.destroy());
   const books: Books[] = await Promise.all(
     times(count, () => openBooks(client, { book: `t${opened++}`, chart })),
@@ -108,17 +108,4 @@ test("pages that fill a reply leave no other book's list incomplete", async () =
   for (const list of await Promise.all(books.map((each) => all(each.entries()))))
     expect(list.map(({ key }) => key)).toEqual(["first", ...entries.map(({ key }) => key)]);
   expect(sent).toContain(readBundle);
-});
-
-test("a client that stays connected begins to share requests after the raise", async () => {
-  const { server, path } = await startFresh({ args: ["--level-max=5"] });
-  const { books, sent } = await tenants(3, server);
-  const postToAll = (key: string) => Promise.all(books.map((each) => each.post(key, topUp(1))));
-  await postToAll("old");
-  expect(await aroundLock(books[0]!)).toEqual(["ok", "ok", "period_locked"]);
-  expect(sent).not.toContain(writeBundle);
-  await server.stop();
-  await ServerProcess.start(path, { port: server.port, args: ["--level-max=6"] });
-  while (!sent.includes(writeBundle))
-    expect(await postToAll("old")).toMatchObject(times(3, () => ({ replayed: true })));
 });

@@ -1,8 +1,10 @@
 /** A small book for tests, and shorthands for lines and refusals. */
-import { onTestFinished } from "vitest";
+import { onTestFinished, vi } from "vitest";
 import { type Chart, openBooks, Refused } from "../../src/books/index.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { sumsTag } from "../../src/protocol/books/items.ts";
 
 export const chart: Chart = {
   zone: "Europe/Berlin",
@@ -22,8 +24,8 @@ export const line = (debit: string, credit: string, amount: number | string) => 
 });
 
 /** Ada has 100 USD since 2024-01-10. */
-export async function openShop(path = ":memory:", options: { levelMax?: number } = {}) {
-  const ledger = await openLedger(path, options);
+export async function openShop(path = ":memory:") {
+  const ledger = await openLedger(path);
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger);
   await books.define(chart);
@@ -53,9 +55,19 @@ export async function watchedBooks(ledger: object) {
     if (!request.scope?.book.startsWith("beside ")) world.sent.push(request.operation);
     return senderOf(world.ledger)!(request, onQueued);
   };
-  const { levelSeen } = senderOf(ledger)!;
-  const books = await openBooks(withSender(Object.assign(send, { levelSeen }), {}));
+  const books = await openBooks(withSender(send, {}));
   await books.post("warm-up", { lines: [] });
   world.sent = [];
   return { books, world };
+}
+
+/** For the rest of the test, the ledger lists accounts in place of sums, as it does until it has built the totals of groups. */
+export function withoutSums(): void {
+  const { read } = Channel.prototype;
+  const spy = vi.spyOn(Channel.prototype, "read");
+  spy.mockImplementation(function (this: Channel, query, limits) {
+    const tags = query.tags?.filter((tag) => !tag.startsWith(sumsTag)) ?? [];
+    return read.call(this, { ...query, tags }, limits);
+  });
+  onTestFinished(() => spy.mockRestore());
 }

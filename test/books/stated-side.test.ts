@@ -12,7 +12,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { accountTypes } from "../../src/protocol/books/format.ts";
 import { sized, sweep } from "../support/sweeps.ts";
-import { codeOf, line } from "./shop.ts";
+import { codeOf, line, withoutSums } from "./shop.ts";
 
 const sides = ["debit", "credit"] as const;
 const dayMs = 86_400_000;
@@ -24,12 +24,9 @@ const sellers = {
   "sellers:*:owes": { type: "asset" },
 } as const;
 
-async function open(accounts: object = sellers, levelMax?: number) {
+async function open(accounts: object = sellers) {
   const clock = { ms: Date.parse("2025-03-10T10:00:00Z") };
-  const ledger = await openLedger(":memory:", {
-    now: () => clock.ms,
-    ...(levelMax && { levelMax }),
-  });
+  const ledger = await openLedger(":memory:", { now: () => clock.ms });
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger);
   await books.define({
@@ -69,29 +66,33 @@ const due = (count: number) => ({
   side: "credit",
 });
 
-test.each([4, undefined])("the first account decides nothing, up to level %s", async (level) => {
-  const { books } = await open(sellers, level);
-  await trade(books, ["ada"]);
-  await trade(books, ["bob"], true);
-  for (const name of ["sellers:ada", "sellers:bob"]) {
-    expect(await books.balance(name, "USD", { side: "credit" })).toMatchObject(due(1));
-    expect(await books.balance(name, "USD", { side: "debit" })).toMatchObject({
+test.each(["with", "without"])(
+  "the first account decides nothing, %s totals of groups",
+  async (totals) => {
+    if (totals === "without") withoutSums();
+    const { books } = await open();
+    await trade(books, ["ada"]);
+    await trade(books, ["bob"], true);
+    for (const name of ["sellers:ada", "sellers:bob"]) {
+      expect(await books.balance(name, "USD", { side: "credit" })).toMatchObject(due(1));
+      expect(await books.balance(name, "USD", { side: "debit" })).toMatchObject({
+        posted: usd(-70),
+        held: usd(12),
+        available: usd(-82),
+        incoming: usd(3),
+        side: "debit",
+      });
+    }
+    expect(await books.balance("sellers:bob", "USD", { side: null })).toMatchObject({
       posted: usd(-70),
-      held: usd(12),
-      available: usd(-82),
-      incoming: usd(3),
+      held: usd(8),
       side: "debit",
     });
-  }
-  expect(await books.balance("sellers:bob", "USD", { side: null })).toMatchObject({
-    posted: usd(-70),
-    held: usd(8),
-    side: "debit",
-  });
-  expect(await books.balance("sellers:eve", "USD", { side: "credit" })).toMatchObject(due(0));
-  const { summary } = await books.statement("sellers:eve", "USD", { side: "credit" }).page();
-  expect(summary).toMatchObject({ side: "credit", closing: usd(0) });
-});
+    expect(await books.balance("sellers:eve", "USD", { side: "credit" })).toMatchObject(due(0));
+    const { summary } = await books.statement("sellers:eve", "USD", { side: "credit" }).page();
+    expect(summary).toMatchObject({ side: "credit", closing: usd(0) });
+  },
+);
 
 test("a side is a debit or a credit", async () => {
   const { books } = await open();
@@ -173,11 +174,11 @@ const total = (moves: readonly Move[]): number =>
   moves.reduce((sum, { amount }) => sum + amount, 0);
 
 /** A random chart with random entries. No two entries, deadlines or midnights share a millisecond. */
-async function randomBook(random: Prng, level: number | undefined) {
+async function randomBook(random: Prng) {
   const pick = <T>(list: readonly T[]): T => list[random.below(list.length)]!;
   const patterns = ["g:*:a", "g:*:b", "g:*:b:c", ...(random.chance(0.5) ? ["g:1"] : [])];
   const rules = Object.fromEntries(patterns.map((name) => [name, { type: pick(accountTypes) }]));
-  const { books, ledger, clock } = await open(rules, level);
+  const { books, ledger, clock } = await open(rules);
   const names = [
     "bank",
     ...patterns.flatMap((name) => ["1", "2"].map((n) => name.replace("*", n))),
@@ -194,7 +195,7 @@ async function randomBook(random: Prng, level: number | undefined) {
     const hold = pick(holds.filter((each) => each.endMs > ms && left(each) > 0));
     if (hold !== undefined && hold.date <= date && random.chance(0.4)) {
       const { debit, credit } = hold;
-      const isPart = level !== 4 && left(hold) > 1 && random.chance(0.6);
+      const isPart = left(hold) > 1 && random.chance(0.6);
       const amount = isPart ? random.range(1, left(hold) - 1) : left(hold);
       const captures = random.chance(0.5);
       const lines = isPart || captures ? [line(debit, credit, amount)] : [];
@@ -221,7 +222,7 @@ async function randomBook(random: Prng, level: number | undefined) {
 
 test("a guard with a side bounds exactly the figures of the balance", sweep, async () => {
   for (let seed = 1; seed <= sized(3, 30); seed += 1) {
-    const { books, ledger } = await randomBook(new Prng(seed), undefined);
+    const { books, ledger } = await randomBook(new Prng(seed));
     for (const account of ["g", "g:1", "g:2:a", "g:2:b"]) {
       for (const side of sides) {
         const { posted, available, incoming } = await books.balance(account, "USD", { side });
@@ -248,11 +249,10 @@ test("a guard with a side bounds exactly the figures of the balance", sweep, asy
 
 test("figures with a side are plain sums over the entries", sweep, async () => {
   for (let seed = 1; seed <= sized(6, 60); seed += 1) {
+    // The last third of the seeds has no totals of groups.
+    if (seed === sized(5, 41)) withoutSums();
     const random = new Prng(seed);
-    const { books, ledger, pick, posted, holds, moments, nowMs } = await randomBook(
-      random,
-      seed % 3 === 0 ? 4 : undefined,
-    );
+    const { books, ledger, pick, posted, holds, moments, nowMs } = await randomBook(random);
     for (let question = 0; question < 30; question += 1) {
       const name = pick(["g", "g:1", "g:2", "g:1:b", "g:*", "g:*:b", "*:2"]);
       const exact = name.endsWith(":b") && random.chance(0.5);

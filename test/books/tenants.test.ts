@@ -1,22 +1,16 @@
-/** Ledgers with more books and groups than level 6 allows. */
-import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { promisify } from "node:util";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
 import { momentOf } from "../../src/books/calendar.ts";
 import { openBooks } from "../../src/books/index.ts";
 import { listBooks } from "../../src/books/reads/list-books.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
-import { levelLatest } from "../../src/core/format-level.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";
 import { type AnyExport, exportAny } from "../../src/tools/copy/export/export-any.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { closeAll, newPath } from "../export/ledgers.ts";
-import { releasedFolder, releasedLibrary } from "../releases/modules.ts";
+import { lastRelease, releasedLibrary, releasedModule } from "../releases/modules.ts";
 import { undo } from "../restore/undo-entries.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, ServerProcess } from "../support/processes/server.ts";
@@ -36,19 +30,30 @@ const lines = [line("wallets:0", "bank", 1)];
 /** Of the greatest length. */
 const nameOf = (number: number): string => `${number}-`.padEnd(64, "x");
 
-async function bookOf(ledger: Ledger, number: number) {
-  const books = await openBooks(ledger, { book: nameOf(number) });
+async function bookOf(ledger: Ledger, number: number, open = openBooks) {
+  const books = await open(ledger, { book: nameOf(number) });
   await books.define(chart);
   return books;
 }
 
 let requests = 0;
 
-async function open(path: string, levelMax = levelLatest.number): Promise<Ledger> {
+async function open(path: string): Promise<Ledger> {
   const onRequest = (): void => {
     requests += 1;
   };
-  const ledger = await openLedger(path, { levelMax, onRequest });
+  const ledger = await openLedger(path, { onRequest });
+  onTestFinished(() => ledger.close());
+  return ledger;
+}
+
+/** The last release writes the file. */
+async function openAtLevel6(path: string): Promise<Ledger> {
+  const released = releasedModule<{ openLedger: typeof openLedger }>(
+    lastRelease,
+    "embedded/index.js",
+  );
+  const ledger = await released.openLedger(path, { levelMax: 6 });
   onTestFinished(() => ledger.close());
   return ledger;
 }
@@ -72,60 +77,57 @@ async function filesOf(ledger: Ledger) {
   return checkFiles({ accounts: accounts!, transfers: transfers!, books: books!, edited: false });
 }
 
-nightlyTest(
-  "the raise makes room for a 1,001st book, which a lower level does not import",
-  async () => {
-    const path = newPath("pacioli");
-    const old = await open(path, 6);
-    const all = await Promise.all(times(1000, (number) => bookOf(old, number)));
-    await expect(bookOf(old, 1000)).rejects.toThrow(
-      `at most 1000 books; raise its format level to ${levelLatest.number}`,
-    );
-    // A start reads 256 books at a time, and their chains have different lengths.
-    const changed = [3, 255, 256, 999];
-    for (const [at, number] of changed.entries()) {
-      await all[number]!.post("first", { lines });
-      await all[number]!.update("wallets", { frozenBelow: true });
-      for (let step = 1; step <= at + 1; step += 1) {
-        await all[number]!.define({ revision: step });
-        await all[number]!.lock({ through: `2020-01-0${step}` });
-      }
+nightlyTest("a file of level 6 with 1,000 books has room for another after its raise", async () => {
+  const path = newPath("pacioli");
+  const released = releasedModule<{ openLedger: typeof openLedger }>(
+    lastRelease,
+    "embedded/index.js",
+  );
+  const old = await released.openLedger(path, { levelMax: 6 });
+  onTestFinished(() => old.close());
+  const library = releasedLibrary(lastRelease);
+  const all = await Promise.all(times(1000, (number) => bookOf(old, number, library.openBooks)));
+  // A start reads 256 books at a time, and their chains have different lengths.
+  const changed = [3, 255, 256, 999];
+  for (const [at, number] of changed.entries()) {
+    await all[number]!.post("first", { lines });
+    await all[number]!.update("wallets", { frozenBelow: true });
+    for (let step = 1; step <= at + 1; step += 1) {
+      await all[number]!.define({ revision: step });
+      await all[number]!.lock({ through: `2020-01-0${step}` });
     }
-    await old.close();
+  }
+  await old.close();
 
-    const ledger = await open(path);
-    for (const [at, number] of changed.entries()) {
-      const books = await openBooks(ledger, { book: nameOf(number) });
-      expect(await books.chart()).toMatchObject({
-        revision: at + 1,
-        lockedThrough: `2020-01-0${at + 1}`,
-      });
-      await expect(books.post("next", { lines })).rejects.toMatchObject({ code: "account_frozen" });
-      await books.lock({ through: "2020-02-01" });
-    }
-    const { recorded } = await (await bookOf(ledger, 1000)).post("first", { lines });
-    expect((await listBooks(senderOf(ledger)!)).names).toEqual(times(1001, nameOf));
-    const since = momentOf("recorded", recorded);
-    const [{ rows }, cost] = await withCost(() => saved(ledger, "books", { since }));
-    expect(rows).toBe(1);
-    expect(cost).toBeLessThan(10 * 1001);
-    await expect(importLedger(await open(":memory:", 6), await filesOf(ledger))).rejects.toThrow(
-      /1001 books with \d+ bytes of charts needs format level 7, .* so nothing was written/,
-    );
-    await ledger.close();
+  const ledger = await open(path);
+  for (const [at, number] of changed.entries()) {
+    const books = await openBooks(ledger, { book: nameOf(number) });
+    expect(await books.chart()).toMatchObject({
+      revision: at + 1,
+      lockedThrough: `2020-01-0${at + 1}`,
+    });
+    await expect(books.post("next", { lines })).rejects.toMatchObject({ code: "account_frozen" });
+    await books.lock({ through: "2020-02-01" });
+  }
+  const { recorded } = await (await bookOf(ledger, 1000)).post("first", { lines });
+  expect((await listBooks(senderOf(ledger)!)).names).toEqual(times(1001, nameOf));
+  const since = momentOf("recorded", recorded);
+  const [{ rows }, cost] = await withCost(() => saved(ledger, "books", { since }));
+  expect(rows).toBe(1);
+  expect(cost).toBeLessThan(10 * 1001);
+  await ledger.close();
 
-    const server = await ServerProcess.start(path);
-    const usage = async () => {
-      const { stdout } = await pacioliHere(["status", `--addresses=${server.port}`, "--json"]);
-      return JSON.parse(stdout).replicas[0].books;
-    };
-    const chartsBytes = 1001 * JSON.stringify(chart).length + changed.length * '"zone":[1],'.length;
-    await expect
-      .poll(usage, { timeout: 60_000 })
-      .toEqual({ count: 1001, max: 10_000, chartsBytes, chartsBytesMax: 2 ** 26 });
-    await server.stop();
-  },
-);
+  const server = await ServerProcess.start(path);
+  const usage = async () => {
+    const { stdout } = await pacioliHere(["status", `--addresses=${server.port}`, "--json"]);
+    return JSON.parse(stdout).replicas[0].books;
+  };
+  const chartsBytes = 1001 * JSON.stringify(chart).length + changed.length * '"zone":[1],'.length;
+  await expect
+    .poll(usage, { timeout: 60_000 })
+    .toEqual({ count: 1001, max: 10_000, chartsBytes, chartsBytesMax: 2 ** 26 });
+  await server.stop();
+});
 
 test("an export from a moment on has exactly the later records, however many", async () => {
   const ledger = await open(":memory:");
@@ -139,10 +141,11 @@ test("an export from a moment on has exactly the later records, however many", a
 
 test("totals go on beyond 65,536 groups, for earlier moments and after a start", async () => {
   const path = newPath("pacioli");
-  let ledger = await open(path, 6);
+  let ledger = await openAtLevel6(path);
+  let library = releasedLibrary(lastRelease).openBooks;
   /** An account with a name of one part is a group. */
   const addGroups = async (number: number, thousands: number): Promise<void> => {
-    const books = await bookOf(ledger, number);
+    const books = await bookOf(ledger, number, library);
     for (let key = 0; key < thousands; key += 1)
       await books.post(`${key}`, {
         lines: times(500, (at) => line(`d${key}-${at}`, `c${key}-${at}`, 1)),
@@ -150,7 +153,7 @@ test("totals go on beyond 65,536 groups, for earlier moments and after a start",
   };
   /** More postings than lie between two rollups. */
   const fund = async (number: number, key: string): Promise<string> => {
-    const books = await bookOf(ledger, number);
+    const books = await bookOf(ledger, number, library);
     const linesOf = (part: number) => times(700, (at) => line(`wallets:${part}-${at}`, "bank", 1));
     const posts = times(6, (part) => books.post(`${key}-${part}`, { lines: linesOf(part) }));
     return (await Promise.all(posts)).at(-1)!.recorded;
@@ -171,7 +174,7 @@ test("totals go on beyond 65,536 groups, for earlier moments and after a start",
   for (const number of [1, 2, 3, 4, 5]) await addGroups(number, 13);
   await fund(6, "no group left");
   await ledger.close();
-  ledger = await open(path);
+  [ledger, library] = [await open(path), openBooks];
   // Book 0 then gets group 65,536, which a directory of four levels would take for its group 0.
   const groups = 64_536 + 2;
   const fillers = times((2 ** 16 - groups) / 2, (at) => line(`d${at}`, `c${at}`, 1));
@@ -199,7 +202,7 @@ test("totals go on beyond 65,536 groups, for earlier moments and after a start",
 });
 
 nightlyTest(
-  "a ledger of 10,000 books is listed, fed, copied and undone, and serves the library of 0.4.0",
+  "a ledger of 10,000 books is listed, fed, copied and undone, and serves the library of the last release",
   async () => {
     const path = newPath("pacioli");
     const ledger = await open(path);
@@ -231,17 +234,11 @@ nightlyTest(
     await ledger.close();
 
     const { port } = await ServerProcess.start(path);
-    const library = releasedLibrary("6217dd75");
+    const library = releasedLibrary(lastRelease);
     const client = library.createClient({ cluster_id: 0n, replica_addresses: [port] });
     onTestFinished(() => client.destroy());
     const old = await library.openBooks(client, { book: names.at(-1)! });
     await old.post("old", { lines });
     expect((await old.balance("wallets", "USD")).posted).toBe("3.00 USD");
-    // Its export must fail, and not leave books out.
-    const output = newPath("jsonl");
-    const command = join(releasedFolder("6217dd75"), "scripts", "pacioli.mjs");
-    const words = [command, "export", `--addresses=${port}`, "--what=books", output];
-    await expect(promisify(execFile)(process.execPath, words)).rejects.toThrow(/reply/);
-    expect(existsSync(output)).toBe(false);
   },
 );

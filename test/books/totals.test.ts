@@ -3,17 +3,18 @@
 import { expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { withoutSums } from "./shop.ts";
 
 /** More wallets than one page of accounts has. */
 const wallets = 4200;
 
-async function openMarket(levelMax: number) {
+async function openMarket() {
   const counter = { requests: 0 };
   const onRequest = (): void => {
     counter.requests += 1;
   };
   const clock = { ms: Date.parse("2024-04-01T10:00:00Z") };
-  const ledger = await openLedger(":memory:", { levelMax, onRequest, now: () => clock.ms });
+  const ledger = await openLedger(":memory:", { onRequest, now: () => clock.ms });
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger);
   await books.define({
@@ -40,8 +41,9 @@ async function openMarket(levelMax: number) {
   return { books, clock, addWallets, withCost };
 }
 
-test("an income statement reads no wallet, at level 4 too", async () => {
-  const { books, addWallets, withCost } = await openMarket(4);
+test("an income statement reads no wallet, even without totals of groups", async () => {
+  withoutSums();
+  const { books, addWallets, withCost } = await openMarket();
   const march = () => books.report("income", "EUR", { from: "2024-03-01", through: "2024-03-31" });
   const [, few] = await withCost(march);
   await addWallets();
@@ -49,7 +51,7 @@ test("an income statement reads no wallet, at level 4 too", async () => {
 });
 
 test("the total of all wallets and a balance sheet at depth 1 read no wallet", async () => {
-  const { books, clock, addWallets, withCost } = await openMarket(5);
+  const { books, clock, addWallets, withCost } = await openMarket();
   await addWallets();
   const { knownAt } = await books.report("income", "EUR");
   clock.ms += 2 * 86_400_000;

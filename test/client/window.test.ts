@@ -61,14 +61,15 @@ function sourceOf(client: object, operation: number, executes: (count: number) =
     get hasCalls() {
       return open.some((id) => id > packed);
     },
-    pack(follows, turn) {
+    pack(follows) {
       const id = open.find((each) => !follows || each > packed);
       if (id === undefined) return null;
       packed = id;
       return {
         ticket: null,
+        lastCall: id,
         request: {
-          ...{ operation, events: 1, results: 1, scope: { book: "shop", follows, turn } },
+          ...{ operation, events: 1, results: 1, scope: { book: "shop", follows } },
           write: ({ words }, at) => {
             words.fill(0, at, at + operationEventSize[operation]! / 4)[at] = id;
           },
@@ -76,7 +77,11 @@ function sourceOf(client: object, operation: number, executes: (count: number) =
         },
         answer(count: number) {
           if (executes(count)) open.splice(open.indexOf(id), 1);
-          return open.includes(id);
+          return open.includes(id)
+            ? source.writes && open[0] === id
+              ? "skipped"
+              : "some"
+            : "none";
         },
         fail: () => {},
       };

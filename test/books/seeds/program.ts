@@ -101,8 +101,7 @@ export class Program {
     const { restores } = this.queue.history;
     const met = Math.max(0, this.histories.size - 1);
     assert(restores <= met, "the client counts only real restores");
-    if (this.world.release === undefined)
-      assert(restores === met, "the client notices each restore");
+    assert(restores === met, "the client notices each restore");
     for (const { books } of this.desks) checkChannel(channelOf(books), this.queue);
   }
 

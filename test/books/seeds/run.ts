@@ -1,8 +1,10 @@
 /**
  * One seed: two programs call their books while faults follow each other. A third client without faults of its own
- * changes the charts, and reads all records at the end of each history.
+ * changes the charts, and reads all records at the end of each history. Servers of this release begin at the lowest level
+ * that serves, and are raised to the latest between two faults.
  */
 import { type Books, openBooks } from "../../../src/books/index.ts";
+import { type FormatLevel, levelLatest, levelServed } from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { ErrorCodes } from "../../../src/core/request-error.ts";
 import type { ReleaseName } from "../../releases/modules.ts";
@@ -30,7 +32,7 @@ export interface SeedReport {
 
 /** @param release - Of the servers. @throws if the client breaks a promise or an invariant. */
 export async function runSeed(seed: number, release?: ReleaseName): Promise<SeedReport> {
-  const world = new World(seed, release);
+  const world = new World(seed, release, true);
   const run = new Run(world);
   try {
     await world.run(run.script());
@@ -76,8 +78,10 @@ class Run {
     for (const program of this.programs) await program.openBooks();
     let isOver = false;
     const work = Promise.all(this.programs.map((program) => program.work(() => isOver)));
+    const raiseAt = world.random("raise").range(1, faultsPerSeed);
     for (let left = faultsPerSeed; left > 0; left -= 1) {
       await world.sleep(this.random.range(100, 700));
+      if (left === raiseAt && world.release === undefined) await this.raise();
       await this.fault();
     }
     await world.sleep(500);
@@ -98,8 +102,23 @@ class Run {
     if (roll < 44) return this.evict(program);
     if (roll < 64) return this.changeChart();
     if (roll < 76) return this.loseMessages(program.host);
-    if (roll < 86 && this.world.canFillDisks) return this.fillDisks();
+    if (roll < 86) return this.fillDisks();
     return roll < 90 ? this.backUp() : this.restore();
+  }
+
+  /** Restarts one replica after the other, while the programs go on. A later restore may return to the lower level. */
+  private async raise(): Promise<void> {
+    const { world } = this;
+    const { cluster } = world;
+    const isAt = (level: FormatLevel) => (): boolean =>
+      cluster.level([0, 1, 2]) && cluster.primary?.parts?.storage.settings.level === level;
+    for (const node of cluster.nodes) {
+      await world.until(isAt(levelServed));
+      world.stop(node);
+      node.levels = undefined;
+      world.start(node);
+    }
+    await world.until(isAt(levelLatest));
   }
 
   private async failOver(): Promise<void> {

@@ -11,7 +11,7 @@ import type { MakeLinks } from "../../../src/client/link.ts";
 import { type ClientPlatform, nodePlatform } from "../../../src/client/platform.ts";
 import { Queue } from "../../../src/client/queue.ts";
 import { senderOver, withSender } from "../../../src/client/raw-requests.ts";
-import { levelLatest } from "../../../src/core/format-level.ts";
+import { levelServed } from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { ErrorCodes } from "../../../src/core/request-error.ts";
 import { ownRelease } from "../../../src/protocol/release.ts";
@@ -19,7 +19,7 @@ import { adoptCopy } from "../../../src/server/adopt-copy.ts";
 import { Cluster, type Node } from "../../consensus/cluster.ts";
 import { Volume } from "../../consensus/volume.ts";
 import { loadRelease } from "../../releases/in-process.ts";
-import { type ReleaseName, releasedLevel } from "../../releases/modules.ts";
+import type { ReleaseName } from "../../releases/modules.ts";
 import { tinyFormat } from "../../replica/harness.ts";
 import { SimulatedPlatform } from "../../simulator/clients/client-platform.ts";
 import { Callbacks, EventQueue } from "../../simulator/event-queue.ts";
@@ -40,8 +40,6 @@ export interface ClientOptions {
 export class World {
   readonly cluster: Cluster;
   readonly network: Network;
-  /** Servers of 0.4.0 do not tell their clients of a full disk. */
-  readonly canFillDisks: boolean;
   disksAreFull = false;
   /** Runs after each event and its promises. */
   afterEvent: () => void = () => {};
@@ -52,19 +50,22 @@ export class World {
   private readonly realNow = Date.now;
   private readonly nonces: Prng;
 
-  /** @param release - Of the servers. Default: this one. */
+  /**
+   * @param release - Of the servers. Default: this one.
+   * @param isHeld - The servers stay at the lowest level that serves, until they restart without their `levels`.
+   */
   constructor(
     private readonly seed: number,
     readonly release?: ReleaseName,
+    isHeld = false,
   ) {
-    const level = release === undefined ? levelLatest.number : releasedLevel[release];
-    this.canFillDisks = level >= 7;
     this.cluster = new Cluster(3, {
       grouping: true,
       format: { clientsMax: sessionsMax, slotCount: 64, checkpointInterval: 22 },
       setUp: (node) => {
         if (release !== undefined) node.release = loadRelease(release);
-        if (this.canFillDisks) new Volume(node);
+        if (isHeld) node.levels = { max: levelServed.number };
+        new Volume(node);
       },
       stopped: true,
     });
