@@ -258,8 +258,8 @@ export class Program {
     const list = writes.map(({ key, adds }) => ({ key, entry: entryOf(adds) }));
     const stop = new AbortController();
     if (!atomic && random.chance(0.7)) {
-      // Its refusal takes a read, after the other entries are booked.
-      list.push({ key: openingKey, entry: list[0]!.entry });
+      // An empty entry may repeat an undone one. So its refusal takes a read, after the other entries are booked.
+      list.push({ key: openingKey, entry: entryOf([]) });
       if (random.chance(0.7)) this.ambushes.push(stop);
     }
     const call = desk.books.postMany(list, { ...this.limits(stop), atomic });
