@@ -38,7 +38,10 @@ export function openFileEngine(
         cacheGridBytes: options.cacheGridBytes,
         cacheAccountsBytes: options.cacheAccountsBytes,
         cacheFiltersBytes: options.cacheFiltersBytes,
-        levels: { max: options.isVisit ? levelServed.number : options.levelMax, changedPagesMax },
+        levels: {
+          max: options.levelMax ?? (options.isVisit ? levelServed.number : undefined),
+          changedPagesMax,
+        },
         createLocalBus: (timers, pool, replica, cluster, holdsFile) => {
           // The I/O of an open file keeps the process alive until the ledger is closed.
           bus = new LocalBus(timers, pool, replica);
