@@ -1,7 +1,9 @@
 /**
  * `--file`, for the commands that open a data file in their own process instead of connecting to a cluster.
  *
- * Invariant: the file is closed when `withFile` settles, and it rejects if the ledger has failed at any time.
+ * Invariants:
+ * - The file is closed when `withFile` settles, and it rejects if the ledger has failed at any time.
+ * - An existing file is raised only as far as serving it requires, so an application of the release before can open it.
  */
 import { existsSync } from "node:fs";
 import { RequestError } from "../core/request-error.ts";
@@ -36,8 +38,26 @@ interface FileUse {
 /** @param use - Its `failed` resolves when the ledger cannot continue. */
 export async function withFile<Result>(
   file: string,
-  { ifMissing, consequence, timeoutMs }: FileUse,
+  fileUse: FileUse,
   use: (ledger: Ledger, failed: Promise<void>) => Promise<Result>,
+): Promise<Result> {
+  // A command that connects to a cluster must not load the engine.
+  const { openLedger } = await import("../embedded/ledger.ts");
+  const { timeoutMs } = fileUse;
+  return withOpened(
+    file,
+    fileUse,
+    (path, onFailure) => openLedger(path, { onFailure, timeoutMs }, true),
+    use,
+  );
+}
+
+/** As `withFile`, for a command that opens the file in its own way. */
+export async function withOpened<Opened extends Pick<Ledger, "close">, Result>(
+  file: string,
+  { ifMissing, consequence }: FileUse,
+  open: (path: string, onFailure: (error: Error) => void) => Promise<Opened>,
+  use: (ledger: Opened, failed: Promise<void>) => Promise<Result>,
 ): Promise<Result> {
   const path = userPath(file);
   if (ifMissing !== null && !existsSync(path))
@@ -50,9 +70,7 @@ export async function withFile<Result>(
       resolve();
     };
   });
-  // A command that connects to a cluster must not load the engine.
-  const { openLedger } = await import("../embedded/ledger.ts");
-  const ledger = await openLedger(path, { onFailure, timeoutMs }, true).catch((error: Error) => {
+  const ledger = await open(path, onFailure).catch((error: Error) => {
     // The embedded ledger refuses a file with a plain error. Other classes are explained later, or are bugs.
     throw error.constructor === Error ? new CommandError(error.message) : error;
   });

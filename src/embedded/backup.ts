@@ -1,15 +1,54 @@
-/** `ledger.backup(path)`: a single run of the recorder, whose link is a call within the process. Loaded on first use. */
+/**
+ * `ledger.backup(path)` and `pacioli backup --file`: a single run of the recorder, whose link is a call within the process.
+ * Loaded on first use.
+ */
 
+import { once } from "node:events";
 import { BackupError } from "../backup/backup-error.ts";
 import { backupDefaults } from "../backup/defaults.ts";
 import { durationRule, readDuration } from "../backup/duration.ts";
 import { Recorder } from "../backup/recorder.ts";
 import type { BackupLink } from "../backup/replicas.ts";
 import { folderAt } from "../backup/system-host.ts";
+import { levelFirst } from "../core/format-level.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
 import { questionSizeMax, writeBackupQuestion } from "../wire/backup-message.ts";
 import type { BackupAccess } from "./engine.ts";
+import { openFileEngine } from "./file-engine.ts";
 import type { BackupResult } from "./ledger.ts";
+
+/**
+ * Opens a file only to back it up. No client connects and nothing is raised, so the release that wrote the file can still
+ * open it, and restore the backup. A scratch copy would not do: its backup would hold ops that the file never gets.
+ */
+export function openForBackup(
+  path: string,
+  onFailure: (error: Error) => void,
+): Promise<BackupAccess & { close(): Promise<void> }> {
+  return new Promise((resolve, reject) => {
+    const stopped = new AbortController();
+    const ended = once(stopped.signal, "abort");
+    let fail: (error: Error) => void = reject;
+    const close = async (): Promise<void> => {
+      engine.stop();
+      await ended;
+    };
+    const options = { isVisit: true, levelMax: levelFirst.number };
+    // Not every file system supports Direct I/O.
+    const engine = openFileEngine(path, false, options, {
+      onWarning: (text) => process.emitWarning(`${path}: ${text}`, "PacioliWarning"),
+      onRefused: reject,
+      onOpened: (_, cluster) => {
+        fail = onFailure;
+        resolve({ engine, cluster, closed: stopped.signal, close });
+      },
+      onStopped: (error) => {
+        stopped.abort();
+        if (error !== null) fail(new Error(error));
+      },
+    });
+  });
+}
 
 /** The options that connect a recorder to a ledger in a file. */
 export function recorderLink({ engine, cluster, closed }: BackupAccess): {

@@ -16,9 +16,8 @@ import { ClientCredentials } from "../client-credentials.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
 import { listenForMetrics } from "../metrics-option.ts";
-import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
-import { withFile } from "../with-file.ts";
+import { withOpened } from "../with-file.ts";
 import { backupView } from "./backup-status.ts";
 import { NetworkLink } from "./network-link.ts";
 
@@ -45,13 +44,10 @@ export interface BackupSettings extends Pick<RecorderOptions, Passed> {
 /** Resolves with the exit code. */
 export async function runBackup(settings: BackupSettings, terminal: Terminal): Promise<number> {
   if (settings.file === undefined) return record(settings, terminal);
-  const { recorderLink } = await import("../../embedded/backup.ts");
-  const { backupAccess } = await import("../../embedded/engine.ts");
-  const { refuseUnservedFile } = await import("./unserved-file.ts");
-  refuseUnservedFile(userPath(settings.file));
+  const { openForBackup, recorderLink } = await import("../../embedded/backup.ts");
   const use = { ifMissing: "check --file", consequence: "The backup is not complete." };
-  return withFile(settings.file, use, (ledger) =>
-    record(settings, terminal, recorderLink(backupAccess.get(ledger)!)),
+  return withOpened(settings.file, use, openForBackup, (access) =>
+    record(settings, terminal, recorderLink(access)),
   );
 }
 

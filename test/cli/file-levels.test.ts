@@ -1,0 +1,124 @@
+/** How far the commands raise a data file, and which levels they can hold it at. */
+import { existsSync, writeFileSync } from "node:fs";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { levelLatest, levelServed } from "../../src/core/format-level.ts";
+import { ada, chart, line } from "../books/shop.ts";
+import { serveHttp } from "../gateway/command.ts";
+import { releasedData } from "../releases/released.ts";
+import { libraryAt, openAt } from "../restore/old-ledgers.ts";
+import { inspect, restore } from "../restore/restoring.ts";
+import { fresh } from "../restore/undo-entries.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
+
+afterAll(cleanUp);
+
+const topUp = { lines: [line("bank", ada, 100)] };
+
+async function fileAt(level: number): Promise<string> {
+  const { ledger, books, path } = await openAt(level, { chart });
+  await books.post("top-up", topUp);
+  await ledger.close();
+  return path;
+}
+
+async function expectLevel(path: string, level: number): Promise<void> {
+  expect(await inspect(path)).toMatchObject({
+    superblock: { fileVersion: level },
+    levels: { level },
+  });
+}
+
+/** Runs a command that must succeed without a word about levels. */
+async function quietly(...args: string[]): Promise<void> {
+  const warn = vi.spyOn(process, "emitWarning");
+  onTestFinished(() => warn.mockRestore());
+  const { status, stderr } = await pacioliHere(args);
+  expect(status, stderr).toBe(0);
+  expect([stderr, ...warn.mock.calls].join()).not.toContain("level");
+}
+
+const visits: Record<string, (path: string) => Promise<void>> = {
+  books: (path) => quietly("books", "balance", ada, `--file=${path}`),
+  export: (path) => quietly("export", `--file=${path}`, `${fresh()}.csv`),
+  async gateway(path) {
+    const { output, stop } = await serveHttp([
+      "gateway",
+      "--listen=0",
+      "--development",
+      `--file=${path}`,
+    ]);
+    expect(await stop()).toBe(0);
+    expect(output.stderr).not.toContain("format level");
+  },
+};
+
+test.each(Object.keys(visits))("%s --file raises a file no further than 8", async (command) => {
+  const path = await fileAt(7);
+  for (const _ of ["below", "at"]) {
+    await visits[command]!(path);
+    await expectLevel(path, levelServed.number);
+  }
+  // This is the library of the last release.
+  const books = await libraryAt(7).openBooks(path);
+  onTestFinished(() => books.close());
+  expect(await books.post("top-up", topUp)).toMatchObject({ replayed: true });
+});
+
+test("a command creates a file at the latest level", async () => {
+  const [path, json] = [fresh(), fresh()];
+  writeFileSync(json, JSON.stringify(chart));
+  await quietly("books", "define", json, `--file=${path}`);
+  await expectLevel(path, levelLatest.number);
+});
+
+test.each(firstInCi(2, [5, 8, 4, 7, 9]))(
+  "backup --file leaves a file at level %i, and continues the backup after its raise",
+  async (level) => {
+    const [path, backup] = [await fileAt(level), fresh()];
+    const { opHead } = (await inspect(path)).journal;
+    await quietly("backup", `--file=${path}`, backup);
+    await expectLevel(path, level);
+    expect((await inspect(path)).journal.opHead).toBe(opHead);
+    await expectLevel((await restore([backup])).files[0]!, level);
+
+    const books = await libraryAt(levelLatest.number).openBooks(path, {
+      levelMax: levelLatest.number,
+    });
+    await books.post("later", topUp).finally(() => books.close());
+    await quietly("backup", `--file=${path}`, backup);
+    const [restored] = (await restore([backup])).files;
+    const { stdout } = await pacioliHere(["books", "balance", ada, `--file=${restored}`]);
+    expect(stdout).toContain("200.00");
+  },
+);
+
+test.each(firstInCi(1, ["killed", "single", "embedded"]))(
+  "backup --file leaves a file of the first release at level 1: %s",
+  async (name) => {
+    const [path, backup] = [releasedData("feb387d", name).files[0]!, fresh()];
+    const { opHead } = (await inspect(path)).journal;
+    await quietly("backup", `--file=${path}`, backup);
+    await expectLevel(path, 1);
+    expect((await inspect(path)).journal.opHead).toBe(opHead);
+    await quietly("backup", "verify", backup);
+  },
+);
+
+test.each([
+  ["start", "--addresses=0"],
+  ["development", "--file"],
+  ["format", "--cluster=0"],
+  ["recover", "--cluster=0", "--replica=1", "--replica-count=3"],
+])("%s refuses --level-max=7 with advice", async (...command) => {
+  const path = fresh();
+  expect(await pacioliHere([...command, path, "--level-max=7"])).toEqual({
+    status: 1,
+    stdout: "",
+    stderr: expect.stringMatching(
+      /^pacioli: --level-max=7 is below format level 8, [^\n]*; remove the option, or give 8 [^\n]*\.\n$/,
+    ),
+  });
+  expect(existsSync(path)).toBe(false);
+});
