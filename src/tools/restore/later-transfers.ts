@@ -6,7 +6,6 @@ import type { Catalog } from "../../backup/catalog.ts";
 import { aroundDamage, type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
 import { listBooks } from "../../books/reads/list-books.ts";
 import { senderOf } from "../../client/raw-requests.ts";
-import { formatLevel } from "../../core/format-level.ts";
 import { UserError } from "../../core/user-error.ts";
 import { exportBooks } from "../copy/export/export-books.ts";
 import { exportFile } from "../copy/export/export-file.ts";
@@ -72,9 +71,7 @@ export function writeLater(
       plainOnly: true,
       progress,
     });
-    const hasBooks =
-      formatLevel(plan.level)!.keepsBooks && (await listBooks(senderOf(ledger)!)).latest >= afterOp;
-    if (!hasBooks) return { rows, bookRecords: 0 };
+    if ((await listBooks(senderOf(ledger)!)).latest < afterOp) return { rows, bookRecords: 0 };
     const books = await exportBooks(ledger, {
       path: laterBooksPath(path),
       since: afterOp,

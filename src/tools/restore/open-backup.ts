@@ -1,6 +1,6 @@
 /**
  * Reads the ledger in a backup without a cluster: restores it to a temporary file, as a cluster of one, and opens that as
- * an embedded ledger. The file needs as much disk space as a replica's.
+ * an embedded ledger. The file needs as much disk space as a replica's. It is raised only as far as serving it requires.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -44,10 +44,8 @@ export function withBackupLedger<T>(
 ): Promise<T> {
   return withScratchFile(beside, async (path) => {
     await rebuild({ plan, path, replica: "alone", onProgress: progressOf(progress) });
-    const ledger = await openLedger(path, {
-      cacheGridBytes: 128 * 2 ** 20,
-      cacheAccountsBytes: 2 ** 30,
-    });
+    const caches = { cacheGridBytes: 128 * 2 ** 20, cacheAccountsBytes: 2 ** 30 };
+    const ledger = await openLedger(path, caches, true);
     try {
       return await use(ledger);
     } finally {
