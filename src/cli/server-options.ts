@@ -22,7 +22,7 @@ import { choice, flag, integer, type Option, type OptionValues, onOff, size } fr
 
 const backends = ["auto", "uring", "portable"] as const;
 
-/** The option `--level-max`. It explains a level that an earlier release could still be held at. */
+/** The option `--level-max`. A level that is only replayed gets advice instead of the range. */
 export function levelMaxOption(spec: {
   help: string;
   defaultText: string;

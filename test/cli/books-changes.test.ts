@@ -7,8 +7,10 @@ import { actionOf, actions, booksOptions } from "../../src/cli/books/syntax.ts";
 import { parseOptions } from "../../src/cli/options.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
+import { openAt } from "../restore/old-ledgers.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
+import { cleanUp, pacioli, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { wordsOf } from "../support/shell-words.ts";
 
 const folder = temporaryFolder();
@@ -207,14 +209,16 @@ test("a dry run is refused in the same words as the command, and neither changes
   expect(await all(books.records())).toEqual(before);
 });
 
-test("at level 4 a hold can be ended, and a dry run knows what needs level 5", async () => {
-  const { server } = await startFresh({ development: true, args: ["--level-max=4"] });
-  const old = createClient({ cluster_id: 0n, replica_addresses: [server.port] });
-  await fill(await openBooks(old)).finally(() => old.destroy());
-  const onOld = (text: string) =>
-    pacioliHere(["books", ...wordsOf(text), `--addresses=${server.port}`]);
-  expect((await onOld("settle cart --action=release")).status).toBe(0);
-  expect((await onOld("update wallets --frozen-below=on --dry-run")).stderr).toContain("level 5");
+test("a hold that the last release's command has ended at level 4 can be ended again", async () => {
+  const old = await openAt(4);
+  await fill(old.books).finally(old.ledger.close);
+  const args = ["books", "settle", "cart", "--action=release", `--file=${old.path}`];
+  expect(pacioli(args, undefined, releasedMain(lastRelease))).toMatchObject({ status: 0 });
+  expect(await pacioliHere(args)).toMatchObject({ status: 0 });
+  const { books: raised } = await old.reopen();
+  await expect(
+    raised.post("settlement:cart", { settles: "cart", action: "release" }),
+  ).rejects.toMatchObject({ code: "key_reused" });
 });
 
 test("each action has a help page, with its own options and examples that it accepts", async () => {

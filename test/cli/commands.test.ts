@@ -247,7 +247,7 @@ describe("mistakes", () => {
     ],
     [
       ["start", "--addresses=3001", `--level-max=${latest + 1}`, "x.pacioli"],
-      `--level-max must be a whole number from 1 to ${latest}, not '${latest + 1}'.`,
+      `--level-max must be a whole number from 8 to ${latest}, not '${latest + 1}'.`,
     ],
     [
       ["start", "--addresses=3001", "--changed-accounts=4096", "x.pacioli"],

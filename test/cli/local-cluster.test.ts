@@ -248,8 +248,8 @@ test("nobody is told to recover what the others may not have", async () => {
 });
 
 test("new and recovered files remember --level-max", async () => {
-  const run = new Run(2, temporaryFolder(), await freePortsInARow(2), ["--level-max=1"]);
-  const postponed = (): number => run.error.split("stays at format level 1").length - 1;
+  const run = new Run(2, temporaryFolder(), await freePortsInARow(2), ["--level-max=8"]);
+  const postponed = (): number => run.error.split("stays at format level 8").length - 1;
   await until(
     () => postponed() === 2,
     () => run.error,
@@ -258,12 +258,12 @@ test("new and recovered files remember --level-max", async () => {
   await run.ended;
   const recovered = join(run.directory, "recovered.pacioli");
   const identity = ["--cluster=0", "--replica=1", "--replica-count=2", "--development"];
-  await pacioliHere(["recover", ...identity, "--level-max=1", recovered]);
+  await pacioliHere(["recover", ...identity, "--level-max=8", recovered]);
   for (const file of [join(run.directory, "0.pacioli"), recovered]) {
     const descriptor = openSync(file, "r");
     const superblock = new Uint32Array(256);
     readSync(descriptor, superblock);
     closeSync(descriptor);
-    expect(superblock[superblockLayout.word.levelMax]).toBe(1);
+    expect(superblock[superblockLayout.word.levelMax]).toBe(8);
   }
 });

@@ -9,6 +9,7 @@ import { exportAny } from "../../src/tools/copy/export/export-any.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
+import { openAt } from "../restore/old-ledgers.ts";
 import { fresh, undo } from "../restore/undo-entries.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp } from "../support/processes/server.ts";
@@ -75,9 +76,9 @@ test.each(["debits_posted", "credits_posted", "debits_pending"] as const)(
 const hourMs = 3_600_000;
 
 /** A book whose clock is ten hours behind that of the cluster into which it is imported. */
-async function importedLater(entries: Record<string, NewEntry>, level: { levelMax?: number } = {}) {
+async function importedLater(entries: Record<string, NewEntry>) {
   const startMs = Date.now() - 10 * hourMs;
-  const ledger = await openLedger(":memory:", { now: () => startMs, ...level });
+  const ledger = await openLedger(":memory:", { now: () => startMs });
   onTestFinished(() => ledger.close());
   const old = await openBooks(ledger);
   await old.define({ ...chart, revision: 7, fiscalYearStart: "04-01" });
@@ -113,15 +114,16 @@ test("open holds keep their deadlines, and their retries still match", async () 
   expect(await books.balance(ada, "USD")).toMatchObject({ available: "80.00 USD" });
 });
 
-test("an overdue hold outlasts the import of an entry that expects it", async () => {
-  const entries = {
-    overdue: hold(3),
-    sweep: { lines: [line(ada, bob, 80)], expect: [{ account: ada, max: "0.00 USD" }] },
-  };
+test("an import does not judge a bound of level 6 again, which had relied on a hold", async () => {
+  const old = await openAt(6, { chart });
   // Up to this level, `max` bounds the available balance.
-  const { books, again } = await importedLater(entries, { levelMax: 6 });
-  expect(await books.entry("overdue")).toMatchObject({ hold: { seconds: 61 } });
-  expect(await again()).toMatchObject({ books: { lateSecondsMax: 61 } });
+  const sweep = { lines: [line(ada, bob, 80)], expect: [{ account: ada, max: "0.00 USD" }] };
+  await old.books.post("top-up", { lines: [line("bank", ada, 100)] });
+  await old.books.post("open", hold(3));
+  await old.books.post("sweep", sweep);
+  const { copy } = await copyOf((await old.reopen()).ledger, await emptyLedger());
+  expect(await copy.post("sweep", sweep)).toMatchObject({ replayed: true });
+  expect(await codeOf(copy.post("again", { ...sweep, lines: [] }))).toBe("expectation_failed");
 });
 
 async function copyOf(ledger: Ledger, target: Ledger) {
@@ -144,10 +146,6 @@ nightlyTest(
     await books.lock({ through: "2024-01-31" });
     await books.post("release", { date: "2024-01-12", settles: "hold", lines: [] });
     const undone = await undo(ledger, "key\nrelease\n");
-    const older = await openLedger(":memory:", { levelMax: 4 });
-    onTestFinished(() => older.close());
-    const files = await checkFiles(await filesOf(undone.ledger));
-    await expect(importLedger(older, files)).rejects.toThrow(/level 5.*nothing was written/);
     const { copy } = await copyOf(undone.ledger, await emptyLedger());
     expect(await copy.entry("release")).toMatchObject({ date: "2024-01-12", lines: [] });
     expect(await codeOf(copy.post("note", { date: "2024-01-12", lines: [] }))).toBe(
@@ -160,24 +158,15 @@ const postersOf = (ledger: Ledger) =>
   Promise.all(["a", "b", "c"].map((by) => openBooks(ledger, { by })));
 const keysIn = async (books: Books) => (await all(books.entries())).map(({ key, by }) => key + by);
 
-// At level 5, one write asks whether the ledger takes a poster with each entry.
-test.each([
-  [5, 2],
-  [4, 62],
-])(
-  "at level %i, posters that take turns on a limited account cost %i writes",
-  async (levelMax, writes) => {
-    const { ledger, books } = await openShop();
-    const posters = await postersOf(ledger);
-    for (let sale = 0; sale < 60; sale += 1)
-      await posters[sale % 3]!.post(`sale-${sale}`, { lines: [line(ada, fees, 1)] });
-    const target = await openLedger(":memory:", { levelMax });
-    onTestFinished(() => target.close());
-    const copied = await copyOf(ledger, target);
-    expect(copied.writes).toBe(writes);
-    expect(await keysIn(copied.copy)).toEqual(await keysIn(books));
-  },
-);
+test("posters that take turns on a limited account share one write", async () => {
+  const { ledger, books } = await openShop();
+  const posters = await postersOf(ledger);
+  for (let sale = 0; sale < 60; sale += 1)
+    await posters[sale % 3]!.post(`sale-${sale}`, { lines: [line(ada, fees, 1)] });
+  const copied = await copyOf(ledger, await emptyLedger());
+  expect(copied.writes).toBe(1);
+  expect(await keysIn(copied.copy)).toEqual(await keysIn(books));
+});
 
 test.each(firstInCi(1, [1, 2]))(
   "an import keeps the order and results of several posters, seed %i",

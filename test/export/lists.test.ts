@@ -1,20 +1,23 @@
 /** Lists that were booked all or none, and limits over a branch, through `export`, `import` and `resubmit`. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { afterAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
 import { momentOf } from "../../src/books/calendar.ts";
 import { type Books, type KeyedEntry, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { listBooks } from "../../src/books/reads/list-books.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
-import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import type { Ledger } from "../../src/embedded/index.ts";
 import { type AnyExport, exportAny } from "../../src/tools/copy/export/export-any.ts";
 import { checkBooks } from "../../src/tools/copy/import/book-steps.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
 import { ada, all, bob, chart, fees, line, openShop } from "../books/shop.ts";
+import { openAt } from "../restore/old-ledgers.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { closeAll, emptyLedger, newPath } from "./ledgers.ts";
 
 afterAll(closeAll);
+afterAll(cleanUp);
 
 const promo = `${ada}:promo`;
 const list: KeyedEntry[] = [
@@ -43,12 +46,6 @@ async function checked(ledger: Ledger, range?: Partial<AnyExport>) {
   return checkFiles({ ...paths, edited: false });
 }
 
-async function atLevel5(): Promise<Ledger> {
-  const ledger = await openLedger(":memory:", { levelMax: 5 });
-  onTestFinished(() => ledger.close());
-  return ledger;
-}
-
 async function entriesIn(books: Books) {
   return (await all(books.records())).flatMap((record) => {
     if (record.type !== "entry") return [];
@@ -74,24 +71,18 @@ test("an import keeps lists and limits over a branch, and their retries match", 
     expect(await books.post(key, entry), key).toMatchObject({ replayed: true });
 });
 
-test.each([
-  ["wallets", "1 USD"],
-  [ada, "30 USD"],
-])("level 5 takes a file only until %s must have %s", async (account, min) => {
+test("an import that level 5 had booked entry by entry is resumed within a list", async () => {
   const { ledger, books } = await openShop();
   await books.postMany(list, { atomic: true });
-  await books.post("payout", payout);
-  await books.post("holds alone", guarded(ada, "10 USD"));
-  const [older, expected] = [await checked(ledger), await entriesIn(books)];
-  await books.post("needs the branch", guarded(account, min));
-  const target = await atLevel5();
-  await expect(importLedger(target, await checked(ledger))).rejects.toThrow(
-    `${account} and the accounts below it needs format level 6, and the cluster has level 5, so nothing was written`,
-  );
-  expect((await listBooks(senderOf(target)!)).names).toEqual([]);
-  await importLedger(target, older);
-  expect(await entriesIn(await openBooks(target))).toEqual(
-    expected.map((entry) => ({ ...entry, list: undefined })),
+  const begun = await openAt(5, { chart });
+  for (const key of ["top-up", "gift"]) {
+    const { date, lines } = (await books.entry(key))!;
+    await begun.books.post(key, { date, lines });
+  }
+  const target = await begun.reopen();
+  await importLedger(target.ledger, await checked(ledger));
+  expect(await entriesIn(target.books)).toEqual(
+    (await entriesIn(books)).map((entry) => ({ ...entry, list: undefined })),
   );
 });
 
@@ -136,7 +127,6 @@ test("resubmit books no part of a list", async () => {
     const rest = lines.filter((_, at) => at !== deleted);
     await expect(resubmit(ledger, rest)).rejects.toThrow("keep or delete a list as a whole");
   }
-  await expect(resubmit(await atLevel5(), lines)).rejects.toThrow("needs format level 6");
   await books.post("spent", { lines: [line(ada, bob, 20)] });
   await expect(resubmit(ledger, lines)).rejects.toThrow("only a part of the file, or none");
   expect(await books.entry("gift")).toBeUndefined();

@@ -15,6 +15,7 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import { senderOf, withSender } from "../../src/client/raw-requests.ts";
+import { headerSize } from "../../src/core/limits.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { releaseNumber } from "../../src/protocol/release.ts";
@@ -27,7 +28,7 @@ import { sendCopies } from "../../src/tools/copy/move/copies.ts";
 import { movePass } from "../../src/tools/copy/move/move.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
-import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
+import { Command, evictionHeader, frame, pongClientHeader } from "../../src/wire/header.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { startFresh } from "../support/processes/server.ts";
@@ -213,26 +214,62 @@ test("holds expire after an import, which can still be resumed, and after an ord
   expect(await source.lookupAccounts([1n])).toEqual(await target.lookupAccounts([1n]));
 });
 
-test("an import is inexact at an earlier level, or if it began so", async () => {
-  const files = await checked(original);
-  const [earlier, begun] = [await openLedger(newPath("db"), { levelMax: 3 }), await emptyLedger()];
-  expect(await takesExactImport(earlier, files)).toBe(false);
-  await earlier.close();
+test("an import stays inexact if it began so", async () => {
+  const [files, begun] = [await checked(original), await emptyLedger()];
   expect(await takesExactImport(begun, files)).toBe(true);
   await importLedger(begun, files);
   expect(await takesExactImport(begun, files)).toBe(false);
 });
 
-test("a dry run warns if the cluster would drop the deadlines", async () => {
+/** Starts a server whose pongs show no format level, which is how a client knows TigerBeetle. Returns its port. */
+async function likeTigerBeetle(): Promise<number> {
+  const { server } = await startFresh();
+  const relay = createServer((near) => {
+    const far = connect(server.port, "127.0.0.1").on("error", () => {});
+    near
+      .on("error", () => {})
+      .on("close", () => far.destroy())
+      .pipe(far);
+    let rest = Buffer.alloc(0);
+    far.on("data", (chunk) => {
+      rest = Buffer.concat([rest, chunk]);
+      while (rest.length >= headerSize && rest.length >= rest.readUInt32LE(frame.at.size)) {
+        const bytes = new Uint8Array(rest.subarray(0, rest.readUInt32LE(frame.at.size)));
+        rest = rest.subarray(bytes.length);
+        if (bytes[frame.at.command] === Command.pongClient) {
+          bytes.fill(0, pongClientHeader.at.pingTimestampMonotonic);
+          sealHeader(bytes, new Uint32Array(bytes.buffer), 0);
+        }
+        near.write(bytes);
+      }
+    });
+  });
+  onTestFinished(() => void relay.close());
+  await new Promise<void>((done) => relay.listen(0, "127.0.0.1", done));
+  return (relay.address() as AddressInfo).port;
+}
+
+test("a TigerBeetle gets an inexact import, and can be exported and moved", async () => {
   const { accounts, transfers } = await checked(original);
-  const { server } = await startFresh({ args: ["--level-max=3"] });
+  const port = await likeTigerBeetle();
   const paths = [accounts, transfers].map(({ file }) => file.table.path);
-  expect(
-    await pacioliHere(["import", `--addresses=${server.port}`, "--dry-run", ...paths]),
-  ).toMatchObject({
+  const command = ["import", `--addresses=${port}`, ...paths];
+  expect(await pacioliHere([...command, "--dry-run"])).toMatchObject({
     status: 0,
     stderr: expect.stringMatching(/would get the flag 'imported'.*holds never expire/s),
   });
+  expect(await pacioliHere(command)).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining("got the flag 'imported'"),
+  });
+  expect(await pacioliHere(["export", `--addresses=${port}`, newPath("csv")])).toMatchObject({
+    status: 0,
+  });
+  const source = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  onTestFinished(() => source.destroy());
+  const sides = { source, target: await emptyLedger() };
+  await movePass({ ...sides, finishes: true });
+  expect(await checkMove(sides)).toMatchObject({ outcome: "equal" });
 });
 
 test("a refused copy stops its batch, changes nothing and uses up no id", async () => {

@@ -11,7 +11,6 @@ import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
-import { makeAccount } from "../reference/make.ts";
 import { closeAll, emptyLedger, newPath } from "./ledgers.ts";
 
 afterAll(closeAll);
@@ -29,12 +28,6 @@ const checked = async (ledger: Ledger) =>
     books: await saved(ledger, "books"),
     edited: false,
   });
-
-async function opened(options: Parameters<typeof openLedger>[1]): Promise<Ledger> {
-  const ledger = await openLedger(":memory:", options);
-  onTestFinished(() => ledger.close());
-  return ledger;
-}
 
 const part = (settles: string, action: NewEntry["action"], amount: number): NewEntry => ({
   settles,
@@ -78,7 +71,8 @@ async function factsIn(books: Books) {
 
 test("an import keeps amounts, parts and deadlines, can be resumed, and retries still match", async () => {
   const startMs = Date.now() - 10 * 3_600_000;
-  const ledger = await opened({ now: () => startMs });
+  const ledger = await openLedger(":memory:", { now: () => startMs });
+  onTestFinished(() => ledger.close());
   const posters = await Promise.all(["a", "b"].map((by) => openBooks(ledger, { by })));
   const old = posters[0]!;
   await old.define(chart);
@@ -127,39 +121,6 @@ test("no entry passes the freeze of its branch when several posters share reques
   const target = await emptyLedger();
   await importLedger(target, await checked(ledger));
   expect(await codeOf((await openBooks(target)).post("last", sale))).toBe("account_frozen");
-});
-
-test.each<[string, (books: Books) => Promise<unknown>]>([
-  ["action", (books) => books.post("part", part("hold", "increase", 1))],
-  ["upTo", (books) => books.post("payout", payout)],
-  ["force", (books) => books.post("chargeback", entries["chargeback"]!)],
-  ["the memo of a line", (books) => books.post("memo", entries["open"]!)],
-  ["frozenBelow", (books) => books.update(bob, { frozenBelow: false })],
-  [
-    "a release in a locked period",
-    (books) => books.post("release", { date: "2024-01-31", settles: "hold", lines: [] }),
-  ],
-])("a cluster at level 4 gets nothing of a file with %s", async (feature, change) => {
-  // A release stays in a locked period only if today is locked.
-  const ledger = await opened({ now: () => Date.parse("2024-01-31T12:00:00Z") });
-  const books = await openBooks(ledger);
-  await books.define(chart);
-  await books.post("top-up", { lines: [line("bank", ada, 100)] });
-  await ledger.createAccounts([makeAccount(1n)]);
-  await books.post("hold", { hold: {}, lines: [line(ada, bob, 1)] });
-  if (feature.includes("locked")) await books.lock({ through: "2024-01-31" });
-  const older = await checked(ledger);
-  await change(books);
-  const files = await checked(ledger);
-  const target = await opened({ levelMax: 4 });
-  const refusal = new RegExp(`line \\d: ${feature} needs format level 5.*--level-max=5`);
-  await expect(importLedger(target, files)).rejects.toThrow(refusal);
-  await expect(resubmitBooks(senderOf(target)!, files.booksFile!, () => {})).rejects.toThrow(
-    refusal,
-  );
-  expect(await target.queryAccounts({})).toEqual([]);
-  expect((await listBooks(senderOf(target)!)).names).toEqual([]);
-  await importLedger(target, older);
 });
 
 /** Exports what `work` does to a shop, for another shop. */

@@ -7,7 +7,6 @@ import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { exportAny } from "../../src/tools/copy/export/export-any.ts";
 import { checkBooks } from "../../src/tools/copy/import/book-steps.ts";
-import { checkLevel } from "../../src/tools/copy/import/needed-level.ts";
 import { writeBooks } from "../../src/tools/copy/import/write-books.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
 import { importJournal } from "../../src/tools/journal-import/import-journal.ts";
@@ -96,16 +95,6 @@ test("a count that was exported halfway goes on in the copy", async () => {
   expect((await copy.chart())!.shared).toEqual({ "credit:*": { side: "debit", counting: true } });
   await copy.define({ shared });
   await expectRoom(copy, 700);
-});
-
-test("a file with a shared limit needs level 8", async () => {
-  const { ledger, books } = await openFirm();
-  await books.define({ shared });
-  const target = await openLedger(":memory:", { levelMax: 7 });
-  onTestFinished(() => target.close());
-  await expect(
-    checkLevel(senderOf(target)!, await checkBooks(await saved(ledger))),
-  ).rejects.toThrow(/line 3: a shared limit needs format level 8.*nothing was written/);
 });
 
 /** Exports what `work` does to a firm, for another firm. @param both - Happens to both before. */

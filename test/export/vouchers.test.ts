@@ -10,7 +10,9 @@ import {
 } from "../../src/tools/journal-import/import-journal.ts";
 import { fileLimits } from "../../src/tools/journal-import/journal-file.ts";
 import { all, line } from "../books/shop.ts";
-import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
+import { openAt } from "../restore/old-ledgers.ts";
+import { cleanUp, pacioli, temporaryFolder } from "../support/processes/server.ts";
 
 const path = join(temporaryFolder(), "journal.csv");
 const chart: Chart = {
@@ -610,10 +612,16 @@ test("a voucher that moves nothing keeps its number, and one within an account s
   expect(await load(books, content)).toMatchObject({ existing: 4 });
 });
 
-test("at format level 4, the memos of lines are kept as data", async () => {
-  const books = await openBooks(`${path}.pacioli`, { levelMax: 4 });
-  onTestFinished(() => books.close());
-  await books.define(chart);
-  await load(books, manual);
+test("a voucher is found again whose memos of lines were kept as data, at format level 4", async () => {
+  const old = await openAt(4, { chart });
+  await old.ledger.close();
+  writeFileSync(path, manual);
+  const command = ["books", "import", path, `--file=${old.path}`, "--currency=USD"];
+  expect(pacioli(command, undefined, releasedMain(lastRelease))).toMatchObject({ status: 0 });
+  const { books } = await old.reopen();
+  expect(await load(books, manual)).toMatchObject({ existing: 3, booked: 0, notices: [] });
   expect(await all(books.entries())).toMatchObject([{ data: { lineMemos: ["", "Card fee"] } }]);
+  expect(await load(books, manual.replace("Card fee", "Postage"))).toMatchObject({
+    notices: [{ code: "text_changed" }],
+  });
 });

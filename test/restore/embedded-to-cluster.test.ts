@@ -3,7 +3,7 @@
 import { afterAll, expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
-import { releasedLibrary } from "../releases/modules.ts";
+import { lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { ManualSteps } from "../support/processes/manual-steps.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { isNightly } from "../support/sweeps.ts";
@@ -39,9 +39,9 @@ async function answersOf(books: Books): Promise<unknown[]> {
   return answers;
 }
 
-test("a default embedded file of 0.4.0 becomes a production cluster for many clients", async () => {
+test("a default embedded file of the last release becomes a production cluster for many clients", async () => {
   const steps = await ManualSteps.of("docs/operating/resize.md");
-  const released = releasedLibrary("6217dd75");
+  const released = releasedLibrary(lastRelease);
   const embedded = await released.openBooks(steps.path("ledger.pacioli"));
   await embedded.define({
     zone: "UTC",

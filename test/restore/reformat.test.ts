@@ -8,7 +8,7 @@ import * as moving from "../../src/backup/move-checkpoint.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { TransferStatus } from "../reference/records.ts";
-import { releasedData, releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedData, releasedMain } from "../releases/released.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
@@ -134,12 +134,12 @@ nightlyTest("a run that is killed at any step leaves the old file or the new one
 });
 
 nightlyTest(
-  "a file of the first level keeps its transfers, and 0.4.0 reads the result",
+  "a file of the first level keeps its transfers, and the last release reads the result",
   async () => {
     const oldFile = () => releasedData("c05a9a5", "embedded").files[0]!;
     const transfersOf = (ledger: Ledger) => ledger.queryTransfers({ limit: 8000 });
     const path = await resized(oldFile(), "--cluster=7", "--clients-max=300");
-    const checked = pacioli(["inspect", "integrity", path], undefined, releasedMain("6217dd75"));
+    const checked = pacioli(["inspect", "integrity", path], undefined, releasedMain(lastRelease));
     expect(checked).toMatchObject({ status: 0 });
     expect(await withLedger(path, transfersOf)).toEqual(await withLedger(oldFile(), transfersOf));
   },

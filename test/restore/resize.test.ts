@@ -13,7 +13,7 @@ import { notesLayout } from "../../src/wal/file-notes.ts";
 import { Refusal } from "../../src/wal/refusal.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { makeAccount } from "../reference/make.ts";
-import { releasedData, releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedData, releasedMain } from "../releases/released.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
@@ -65,16 +65,18 @@ nightlyTest("a running ledger, a backup alone and an outdated copy prove nothing
 
 nightlyTest("no release serves or restores the old file, until that is undone", async () => {
   const [path] = releasedData("c05a9a5", "embedded").files as [string];
-  const main = releasedMain("c05a9a5");
+  const main = releasedMain(lastRelease);
   const released = (...args: string[]) =>
     spawnSync(process.execPath, [main, ...args], { encoding: "utf8", timeout: 60_000 });
   const first = await resize([path], 2);
   expect(first).toMatchObject(success);
   await expect(openLedger(path)).rejects.toThrow("resized to a cluster of 2");
   expect(released("start", "--addresses=0", "--development", path)).toMatchObject(
-    refusal("format version"),
+    refusal("resized to a cluster of 2"),
   );
-  expect(released("restore", `--from=${path}`, newPath())).toMatchObject(refusal("format version"));
+  expect(released("restore", `--from=${path}`, newPath())).toMatchObject(
+    refusal("already resized"),
+  );
   expect((await pacioliHere(["inspect", path])).stdout).toContain("retired");
   expect(await pacioliHere(["retire", path])).toMatchObject(success);
   for (const count of [2, 3])

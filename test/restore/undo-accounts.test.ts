@@ -9,15 +9,17 @@ import {
   openBooks,
 } from "../../src/books/index.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { exportAny } from "../../src/tools/copy/export/export-any.ts";
 import { checkBooks } from "../../src/tools/copy/import/book-steps.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
-import { all, codeOf, line } from "../books/shop.ts";
+import { all, line } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
+import { libraryAt, openAt } from "./old-ledgers.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -34,8 +36,8 @@ const chart: Chart = {
   },
 };
 
-async function open(path: string, levelMax: number) {
-  const ledger = await openLedger(path, { levelMax });
+async function inMemory() {
+  const ledger = await openLedger(":memory:");
   onTestFinished(() => ledger.close());
   return { ledger, books: await openBooks(ledger, { chart }) };
 }
@@ -49,13 +51,13 @@ async function exported(ledger: Ledger, what: "accounts" | "transfers" | "books"
   return path;
 }
 
-async function imported(from: Ledger, levelMax: number): Promise<Books> {
+async function imported(from: Ledger): Promise<Books> {
   const [accounts, transfers, books] = [
     await exported(from, "accounts"),
     await exported(from, "transfers"),
     await exported(from, "books"),
   ];
-  const ledger = await openLedger(":memory:", { levelMax });
+  const ledger = await openLedger(":memory:");
   onTestFinished(() => ledger.close());
   await importLedger(ledger, await checkFiles({ accounts, transfers, books, edited: false }));
   return openBooks(ledger);
@@ -95,8 +97,8 @@ const payroll = (name: string): KeyedEntry[] =>
 nightlyTest(
   "a list stays a list if it cannot open all its accounts, also when it is imported or resubmitted",
   async () => {
-    const { ledger, books } = await open(fresh(), 6);
-    const other = await openBooks(ledger, { book: "other", chart });
+    const { ledger, books, reopen } = await openAt(6, { chart });
+    const other = await libraryAt(6).openBooks(ledger, { book: "other", chart });
     const [bonus, salary] = [payroll("bonus"), payroll("salary")];
     await books.update(person(0), { frozen: true });
     for (const [{ entry }] of [bonus, salary] as [KeyedEntry][])
@@ -114,16 +116,16 @@ nightlyTest(
     const undone = await undo(ledger, `key\n${bonus.map(({ key }) => key).join("\n")}`);
     expect(undone.changes).toEqual(bonus.map(({ key }) => `removed ${key}`));
     expect(undone.stdout).toContain("holds of zero that open accounts for later entries: 7\n");
-    const target = await open(":memory:", 6);
-    const part = await partOf(ledger, /"key":"bonus|"type":"chart"|"book":"other"/);
+    const [raised, target] = [await reopen(), await inMemory()];
+    const part = await partOf(raised.ledger, /"key":"bonus|"type":"chart"|"book":"other"/);
     for (const _ of ["first", "repeated"]) expect(await resubmit(target.ledger, part)).toBe("");
-    for (const each of [undone.books, await imported(undone.ledger, 7), target.books]) {
+    for (const each of [undone.books, await imported(undone.ledger), target.books]) {
       expect(await listed(each)).toEqual(list);
       expect(await each.balance("staff", "USD")).toMatchObject({ posted: "1400.00 USD" });
       expect(await all(each.entries({ state: "held" }))).toEqual([]);
     }
     expect((await undone.books.entry("salary-0"))!.recorded).toBe(
-      (await books.entry("salary-0"))!.recorded,
+      (await raised.books.entry("salary-0"))!.recorded,
     );
   },
 );
@@ -131,11 +133,11 @@ nightlyTest(
 nightlyTest(
   "an entry stays if it cannot open all its accounts, and a later undo takes the new log",
   async () => {
-    const { ledger, books } = await open(fresh(), 6);
+    const { ledger, books } = await openAt(6, { chart });
     const name = (number: number): string => `staff:${String(number).padStart(46, "0")}`;
     const lines = times(920, (at) => line(name(2 * at), name(2 * at + 1), 1));
     await books.post("early", { lines: [line("bank", "staff:ada", 1)] });
-    expect(await codeOf(books.post("large", { lines }))).toBe("too_large");
+    await expect(books.post("large", { lines })).rejects.toMatchObject({ code: "too_large" });
     // A hold makes no entry late, and neither must what takes its place.
     await books.post("wrong-1", { date: "2024-03-01", hold: {}, lines: lines.slice(0, 460) });
     await books.post("wrong-2", { date: "2024-03-01", hold: {}, lines: lines.slice(460) });
@@ -149,7 +151,7 @@ nightlyTest(
 );
 
 test("a list stays if reading the settings of its accounts would use up its work", async () => {
-  const { ledger, books } = await open(fresh(), 6);
+  const { ledger, books, reopen } = await openAt(6, { chart });
   const pay = (name: string): KeyedEntry[] =>
     times(3, (team) => ({
       key: `${name}-${team}`,
@@ -164,12 +166,12 @@ test("a list stays if reading the settings of its accounts would use up its work
   expect(await paySalary()).toMatchObject({ status: "booked" });
 
   const undone = await undo(ledger, "key\nbonus-0\nbonus-1\nbonus-2");
-  const target = await open(":memory:", 6);
-  expect(await resubmit(target.ledger, await partOf(ledger, /"key":"bonus|"type":"chart"/))).toBe(
-    "",
-  );
+  const [raised, target] = [await reopen(), await inMemory()];
+  expect(
+    await resubmit(target.ledger, await partOf(raised.ledger, /"key":"bonus|"type":"chart"/)),
+  ).toBe("");
   for (const each of [undone.books, target.books]) {
-    expect(await listed(each)).toEqual(await listed(books));
+    expect(await listed(each)).toEqual(await listed(raised.books));
     expect(await each.balance("staff", "USD")).toMatchObject({
       posted: "210.00 USD",
       incoming: "0.00 USD",
@@ -183,10 +185,10 @@ const payout = (amount: number): NewEntry => ({
   expect: [{ account: bob, min: "0 USD" }],
 });
 
-test.each(firstInCi(1, [7, 6]))(
+test.each(firstInCi(1, [levelLatest.number, 7, 6]))(
   "a guard keeps its side in an undo at level %i, and when it is resubmitted",
   async (level) => {
-    const { ledger, books } = await open(fresh(), level);
+    const { ledger, books, reopen } = await openAt(level, { chart });
     await books.post("wrong", { lines: [line("bank", earnings, 100)] });
     await books.post("fee", { lines: [line(owes, "bank", 30)] });
     await books.post("sale", { lines: [line("bank", earnings, 100)] });
@@ -202,20 +204,16 @@ test.each(firstInCi(1, [7, 6]))(
     await undone.books.post("right", { lines: [line("bank", earnings, 90)] });
     expect(await resubmit(undone.ledger, dropped)).toBe("");
 
-    const target = await open(":memory:", level);
-    const reasons = await resubmit(
-      target.ledger,
-      await partOf(ledger, /"key":"wrong"|"type":"chart"/),
-    );
+    const target = await inMemory();
+    const part = await partOf((await reopen()).ledger, /"key":"wrong"|"type":"chart"/);
+    expect(await resubmit(target.ledger, part)).toContain("would have -80.00 USD, not at least");
     expect(await target.books.entry("too much")).toBeUndefined();
-    if (level === 6)
-      expect(reasons).toContain("counted credits as positive, and would now count debits");
-    else expect(await target.books.post("valid", payout(50))).toMatchObject({ replayed: true });
+    expect(await target.books.post("valid", payout(50))).toMatchObject({ replayed: true });
   },
 );
 
-test("level 7 imports what level 6 has let pass", async () => {
-  const { ledger, books } = await open(":memory:", 6);
+test("an import takes what level 6 has let pass", async () => {
+  const { books, reopen } = await openAt(6, { chart });
   const authorization: NewEntry = {
     hold: {},
     lines: [line("cards:ada", "bank", 900)],
@@ -225,28 +223,24 @@ test("level 7 imports what level 6 has let pass", async () => {
   await books.post("sale", { lines: [line("bank", earnings, 100)] });
   const entries = { backwards: payout(100), first: authorization, beyond: authorization };
   for (const [key, entry] of Object.entries(entries)) await books.post(key, entry);
-  const copy = await imported(ledger, 7);
+  const copy = await imported((await reopen()).ledger);
   for (const [key, entry] of Object.entries(entries))
     expect(await copy.post(key, entry), key).toMatchObject({ replayed: true });
 });
 
-test("a stated side needs level 6 in an import, and level 7 where it is judged", async () => {
-  const { ledger, books } = await open(":memory:", 7);
+test("a stated side is imported and resubmitted, and a damaged one is refused", async () => {
+  const { ledger, books } = await inMemory();
   const stated: NewEntry = {
     ...payout(50),
     expect: [{ account: earnings, max: "-50 USD", side: "credit" }],
   };
   stated.expect!.push({ account: bob, min: "50 USD", side: "debit" });
   await books.post("stated", stated);
-  await expect(imported(ledger, 5)).rejects.toThrow("needs format level 6");
-  expect((await (await imported(ledger, 6)).entry("stated"))!.expect).toEqual(
+  expect((await (await imported(ledger)).entry("stated"))!.expect).toEqual(
     (await books.entry("stated"))!.expect,
   );
   const part = await partOf(ledger, /"type":"chart"/);
-  expect(await resubmit((await open(":memory:", 6)).ledger, part)).toContain(
-    "needs format level 7",
-  );
-  expect(await resubmit((await open(":memory:", 7)).ledger, part)).toBe("");
+  expect(await resubmit((await inMemory()).ledger, part)).toBe("");
 
   const text = readFileSync(part, "utf8");
   writeFileSync(part, text.replace('"side":"debit"', '"side":"left"'));

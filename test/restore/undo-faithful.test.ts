@@ -8,8 +8,9 @@ import { exportBooks } from "../../src/tools/copy/export/export-books.ts";
 import { checkBooks } from "../../src/tools/copy/import/book-steps.ts";
 import { writeBooks } from "../../src/tools/copy/import/write-books.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
-import { ada, all, bob, codeOf, fees, line, openShop } from "../books/shop.ts";
+import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { openAt } from "./old-ledgers.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -35,7 +36,8 @@ const ways: Record<string, (books: Books, entries: Entries) => Promise<unknown>>
 
 test.for(Object.keys(ways))("captures and reversals of a changed rest, posted %s", async (way) => {
   // From level 7 on, the deposit that is held again would rightly refuse `bounded`.
-  const { ledger, books } = await openShop(fresh(), { levelMax: 6 });
+  const { ledger, books } = await openAt(6, { chart });
+  await books.post("top-up", { date: "2024-01-10", lines: [line("bank", ada, 100)] });
   const entries: Entries = {
     right: { lines: [line("bank", bob, 100)] },
     wrong: { lines: [line("bank", bob, 2000)] },

@@ -3,13 +3,15 @@
  * undo: it posts the other booked calls to a new ledger, in which every branch has the side that it had.
  */
 import { afterAll, expect, test } from "vitest";
-import { type Chart, type KeyedEntry, type NewEntry, openBooks } from "../../src/books/index.ts";
+import type { Chart, KeyedEntry, NewEntry } from "../../src/books/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import type { Ledger } from "../../src/embedded/index.ts";
 import type { Expectation } from "../../src/protocol/books/values.ts";
 import { all, line } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { firstInCi, isNightly } from "../support/sweeps.ts";
+import { libraryAt } from "./old-ledgers.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -94,12 +96,13 @@ class Story {
 /** Posts each story's calls to its own book, side by side. Returns the booked ones. */
 async function tell(
   ledger: Ledger,
+  level: number,
   stories: readonly Story[],
   callsOf: (story: Story) => readonly Call[],
   backup?: string,
 ): Promise<Call[]> {
   const books = await Promise.all(
-    stories.map(({ book, chart }) => openBooks(ledger, { book, chart })),
+    stories.map(({ book, chart }) => libraryAt(level).openBooks(ledger, { book, chart })),
   );
   const calls = stories.map(callsOf);
   const booked: Call[] = [];
@@ -116,8 +119,8 @@ async function tell(
   return booked;
 }
 
-async function outcome(ledger: Ledger, { book, chart }: Story) {
-  const books = await openBooks(ledger, { book });
+async function outcome(ledger: Ledger, level: number, { book, chart }: Story) {
+  const books = await libraryAt(level).openBooks(ledger, { book });
   const keys = (await all(books.records())).flatMap((record) =>
     record.type === "entry" && !record.undone && !record.key.startsWith("opening:")
       ? `${record.key} of ${record.list?.size ?? 1}`
@@ -130,8 +133,9 @@ async function outcome(ledger: Ledger, { book, chart }: Story) {
   return { keys, balances: await Promise.all(balances) };
 }
 
-/** An undo is slow to start, so each takes many books. With two levels, the log spans the raise. */
-const runs = [[6, 7], [7], [6]].flatMap((levels, kind) =>
+/** An undo is slow to start, so each takes many books. With several levels, the log spans the raises. */
+const latest = levelLatest.number;
+const runs = [[6, 7, latest], [latest], [6], [7]].flatMap((levels, kind) =>
   [0, 1, 2].map((round) => ({ levels, first: 1000 * kind + 100 * round + 1 })),
 );
 
@@ -146,13 +150,19 @@ test.each(firstInCi(1, runs))(
     const booked = new Set<Call>();
     const opened = new Map<string, string[]>();
     for (const level of levels) {
-      const ledger = await openLedger(oldPath, { levelMax: level });
+      const ledger = await libraryAt(level).openLedger(oldPath, { levelMax: level });
       await ledger.backup(backup);
-      for (const call of await tell(ledger, stories, ({ calls }) => calls.get(level)!, backup))
+      for (const call of await tell(
+        ledger,
+        level,
+        stories,
+        ({ calls }) => calls.get(level)!,
+        backup,
+      ))
         booked.add(call);
       await ledger.backup(backup);
       for (const { book } of level === levels.at(-1) ? stories : []) {
-        const books = await openBooks(ledger, { book });
+        const books = await libraryAt(level).openBooks(ledger, { book });
         opened.set(
           book,
           (await all(books.accounts())).map(({ name }) => name),
@@ -175,14 +185,14 @@ test.each(firstInCi(1, runs))(
       return [{ key: "opening:", entry: { lines: names.map((name) => line(name, "bank", 0)) } }];
     };
     for (const level of levels) {
-      const oracle = await openLedger(newPath, { levelMax: level });
-      await tell(oracle, stories, ({ book, calls }) => [
+      const oracle = await libraryAt(level).openLedger(newPath, { levelMax: level });
+      await tell(oracle, level, stories, ({ book, calls }) => [
         opening(book),
         ...calls.get(level)!.filter((call) => booked.has(call)),
       ]);
       for (const story of level === levels.at(-1) ? stories : [])
-        expect(await outcome(undone.ledger, story), story.book).toEqual(
-          await outcome(oracle, story),
+        expect(await outcome(undone.ledger, latest, story), story.book).toEqual(
+          await outcome(oracle, level, story),
         );
       await oracle.close();
     }

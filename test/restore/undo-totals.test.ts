@@ -7,6 +7,7 @@ import { PostingSpan } from "../../src/ledger/books/totals/posting-span.ts";
 import { ada, chart, fees, line, openShop } from "../books/shop.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { libraryAt } from "./old-ledgers.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -22,8 +23,8 @@ async function payFees(books: Books): Promise<void> {
 
 test("a raise builds the totals by itself, and an undo leaves its entry out of them", async () => {
   const path = fresh();
-  const old = await openLedger(path, { levelMax: 4 });
-  const oldBooks = await openBooks(old);
+  const old = await libraryAt(4).openLedger(path, { levelMax: 4 });
+  const oldBooks = await libraryAt(4).openBooks(old);
   await oldBooks.define(chart);
   await oldBooks.post("ada", { date: "2024-01-10", lines: [line("bank", ada, 100)] });
   // More wallets than one page of accounts has.
@@ -36,7 +37,7 @@ test("a raise builds the totals by itself, and an undo leaves its entry out of t
   const onRequest = (): void => {
     requests += 1;
   };
-  const ledger = await openLedger(path, { levelMax: 5, onRequest });
+  const ledger = await openLedger(path, { onRequest });
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger);
   const costOfTotal = async (): Promise<number> => {

@@ -70,7 +70,7 @@ export async function settleHold(run: BookRun, hold: string): Promise<void> {
     );
   if (!ends && entry.lines === undefined)
     throw new CommandError(`--action=${action} needs --debit, --credit and --amount.`);
-  // Level 4 has no `action`, but can end a hold without it.
+  // The command has always ended a hold without `action`. With it, a repeat would not match the stored entry.
   if (action === "release") entry.lines = [];
   else if (!ends) entry.action = action;
   await post(run, keyOf(run, ends ? `settlement:${hold}` : null), entry);

@@ -90,7 +90,7 @@ export class GuardSides {
     return side;
   }
 
-  async ofGuard(guard: Expectation): Promise<Side | undefined> {
+  private async ofGuard(guard: Expectation): Promise<Side | undefined> {
     const code = sidelessCurrency(guard);
     if (code === undefined) return undefined;
     return this.of(guard.account, this.channel.chart!.currency(code).number);

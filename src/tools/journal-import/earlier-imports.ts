@@ -9,6 +9,7 @@
 import type { Books } from "../../books/types.ts";
 import { shown } from "../../formats/tables/table.ts";
 import { dayMs } from "../../formats/zones.ts";
+import { isObject } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import type { Day, Entry, Line } from "../../protocol/books/values.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
@@ -78,10 +79,12 @@ function shifted(day: Day, days: number): Day | undefined {
   return result < "1500" || result > "2200" ? undefined : result;
 }
 
-const textsOf = ({ tags = {}, lines }: Pick<Entry, "tags" | "lines">): string =>
-  [...Object.entries(tags).map(String), ...lines.flatMap(({ memo }) => memo ?? [])]
-    .sort()
-    .join("\n");
+function textsOf({ tags = {}, lines, data }: Pick<Entry, "tags" | "lines" | "data">): string {
+  // At format level 4, an import stored the memos of lines as data.
+  const stored = isObject(data) ? data["lineMemos"] : undefined;
+  const memos: unknown[] = Array.isArray(stored) ? stored : lines.map(({ memo }) => memo);
+  return [...Object.entries(tags).map(String), ...memos.filter(Boolean)].sort().join("\n");
+}
 
 const isImported = ({ key, reverses, lines }: Entry): boolean =>
   key.startsWith("csv-") && reverses === undefined && lines.length > 0;

@@ -6,8 +6,8 @@
  */
 import { listBooks } from "../../../books/reads/list-books.ts";
 import { senderOf } from "../../../client/raw-requests.ts";
-import { ErrorCodes, RequestError } from "../../../core/request-error.ts";
 import type { Source } from "../history/snapshot.ts";
+import { isTigerBeetle } from "../tigerbeetle.ts";
 import { exportBooks, outsideLists } from "./export-books.ts";
 import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
 
@@ -21,7 +21,9 @@ export async function exportAny(
   { what, ...options }: AnyExport,
 ): Promise<Exported> {
   if (what === "books") return exportBooks(source, options);
-  const { names, latest } = await booksOf(source);
+  const { names, latest } = (await isTigerBeetle(source))
+    ? { names: [], latest: 0n }
+    : await listBooks(senderOf(source)!);
   let { until } = options;
   if (until !== undefined && until < latest)
     until = await outsideLists(senderOf(source)!, names, until);
@@ -31,14 +33,4 @@ export async function exportAny(
     what,
     booksLatest: what === "balances" ? 0n : latest,
   });
-}
-
-async function booksOf(source: Source): ReturnType<typeof listBooks> {
-  try {
-    return await listBooks(senderOf(source)!);
-  } catch (error) {
-    if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL)
-      return { names: [], latest: 0n };
-    throw error;
-  }
 }

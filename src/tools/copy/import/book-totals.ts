@@ -5,11 +5,10 @@
 
 import { forEachAccount, signOf } from "../../../books/reads/totals.ts";
 import type { Channel } from "../../../books/transport/channel.ts";
-import type { Rule } from "../../../protocol/books/chart.ts";
 import { unitsAt } from "../../../protocol/books/integers.ts";
 import { accountTotals } from "../../../protocol/books/items.ts";
 import { Refused } from "../../../protocol/books/refused.ts";
-import type { Expectation, Line, NewEntry } from "../../../protocol/books/values.ts";
+import type { Line, NewEntry } from "../../../protocol/books/values.ts";
 import type { Written } from "../export/export-books.ts";
 import { type Balances, balanceNames } from "../history/balances.ts";
 import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
@@ -74,22 +73,6 @@ export class BookTotals {
     const timed = hold.seconds === undefined ? 0 : 1;
     this.holds.set(record.key, { moves, timed });
     reserve(moves, 1, timed);
-  }
-
-  /**
-   * Whether a level below 6 would accept the bounds. It judges the available balance of the account alone, also for `max`,
-   * and on the account's own side. @throws {Refused}
-   */
-  meets({ account, min, max }: Expectation, type: Rule["type"]): boolean {
-    const surplus = (bound: string): bigint => {
-      const { code, units } = amountIn(bound.replace(/^-/, ""));
-      const totals = this.accounts.get(`${code} ${account}`) ?? noTotals();
-      const debits = totals.debits_posted - totals.credits_posted;
-      const available =
-        signOf(type) > 0n ? debits - totals.credits_pending : -debits - totals.debits_pending;
-      return available - (bound.startsWith("-") ? -units : units);
-    };
-    return (min === undefined || surplus(min) >= 0n) && (max === undefined || surplus(max) <= 0n);
   }
 
   /** The first name whose balances in the cluster are others, or null. @param channel - It has the newest chart. */

@@ -37,7 +37,7 @@ async function* writtenTo(send: SendRequest, book: string): AsyncGenerator<Writt
 }
 
 function isWrittenAs(record: Written, step: Step): boolean {
-  // Below level 6, the entries of a list are booked one by one.
+  // Lists are not compared: below format level 6, an import booked their entries one by one.
   const { book, line, secondsMin, expires, reopen, list, sides, ...wanted } = step;
   const { recorded, by, verified } = wanted;
   const { list: _, ...found } = { ...record, recorded, by, verified };

@@ -90,7 +90,7 @@ export async function checkMove(
   const borders = { account: accounts.border, transfer: transfers.border };
   if (!(await wasMovedTo(sides, borders, laterAccounts + laterTransfers > 0))) {
     throw new UserError(
-      "the cluster at --addresses has not received a move from the one at --from; give the old cluster as --from and the new one as --addresses, and check a move of release 0.3.0 with that release.",
+      "the cluster at --addresses has not received a move from the one at --from; give the old cluster as --from and the new one as --addresses.",
     );
   }
   const [noun, { lacking, since }] =

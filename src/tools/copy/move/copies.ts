@@ -36,7 +36,7 @@ function readStatuses({ words }: Memory, at: number, count: number): Uint32Array
   return new Uint32Array(count).map((_, row) => words[at + (row * size) / 4 + word.status]!);
 }
 
-/** Changes nothing. @throws {RequestError} if the cluster's level or the caller's rights allow no copies. */
+/** Changes nothing. @throws {RequestError} if the cluster is a TigerBeetle, or the caller lacks the right to copy. */
 export async function probeCopies(client: ExtendedClient): Promise<void> {
   await sendCopies(client, Operation.copyAccounts, newPage(0));
 }

@@ -4,15 +4,15 @@
  * restore, and is not copied by a later move.
  *
  * The ids follow from the newest rows that were moved. The old cluster may have got the same rows by a move itself.
+ * A TigerBeetle cannot be the new cluster, so a move from one needs no receipt.
  *
  * Invariant: after a move, the new cluster has more receipts for those rows than the old one.
  */
 import { createHash } from "node:crypto";
 import type { ExtendedClient } from "../../../client/client.ts";
-import { senderOf } from "../../../client/raw-requests.ts";
 import { CreateTransferStatus } from "../../../client/records.ts";
 import type { NewTransfer } from "../../../client/schema.ts";
-import { levelOfBooks } from "../../../core/format-level.ts";
+import { isTigerBeetle } from "../tigerbeetle.ts";
 import type { Noun } from "./compare.ts";
 
 interface Sides {
@@ -33,11 +33,6 @@ function receipt(id: bigint): NewTransfer {
   return { id, debit_account_id: id, credit_account_id: 1n, amount: 0n, ledger: 1, code: 1 };
 }
 
-/** A TigerBeetle cannot be the new cluster, nor can a ledger from before copies. Call it after a request. */
-function takesCopies(side: ExtendedClient): boolean {
-  return (senderOf(side)?.levelSeen?.() ?? 0) >= levelOfBooks.number;
-}
-
 async function countReceipts(side: ExtendedClient, borders: Borders): Promise<number> {
   for (let count = 0; ; count += 1) {
     // With the account 0, it fails in a way that leaves a free id free.
@@ -48,7 +43,7 @@ async function countReceipts(side: ExtendedClient, borders: Borders): Promise<nu
 }
 
 export async function leaveReceipt({ source, target }: Sides, borders: Borders): Promise<void> {
-  if (!takesCopies(source)) return;
+  if (await isTigerBeetle(source)) return;
   const ids = Array.from({ length: 1 + (await countReceipts(source, borders)) }, (_, number) =>
     receiptId(borders, number),
   );
@@ -64,7 +59,7 @@ export async function wasMovedTo(
   borders: Borders,
   hasLaterRows: boolean,
 ): Promise<boolean> {
-  if (!takesCopies(source)) return true;
+  if (await isTigerBeetle(source)) return true;
   const [before, after] = [
     await countReceipts(source, borders),
     await countReceipts(target, borders),

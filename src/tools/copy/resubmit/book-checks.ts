@@ -1,11 +1,13 @@
-/** Finds the lines of a file of books that would book money twice, or that have left it held for ever. */
+/** Finds the lines of a file of books that would book money twice, be judged backwards, or leave it held for ever. */
 
 import { keyOf } from "../../../books/input.ts";
 import { findEntry } from "../../../books/reads/entries.ts";
 import { Channel } from "../../../books/transport/channel.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
+import type { SharedRules } from "../../../protocol/books/shared.ts";
 import type { Entry } from "../../../protocol/books/values.ts";
-import type { CheckedBooks } from "../import/book-steps.ts";
+import { hadSideOf } from "../guard-sides.ts";
+import type { CheckedBooks, Step } from "../import/book-steps.ts";
 import { type FileRecord, readBooks } from "../import/books-file.ts";
 
 /** Entries that are looked up together. */
@@ -70,4 +72,27 @@ export function holdsWithoutEnd(send: SendRequest, books: CheckedBooks): Promise
         ? `the hold ${JSON.stringify(key)} is open without its deadline, until a later line or you capture or release it`
         : null,
   );
+}
+
+/**
+ * A guard would be judged backwards if a shared pattern with the other side has come into force since. Returns the reason
+ * to stop, or null.
+ * @param shared - Of the step's book, after the steps before it.
+ */
+export async function turnedGuard(
+  send: SendRequest,
+  step: Step,
+  shared: SharedRules | undefined,
+): Promise<string | null> {
+  if (step.type !== "entry" || shared === undefined) return null;
+  for (const guard of step.entry.expect ?? []) {
+    const [had, side] = [hadSideOf(guard, step), shared.sideOf(guard.account)];
+    if (had === undefined || side === null || side === had.side) continue;
+    if (await findEntry(new Channel(send, step.book, ""), keyOf("the key", step.key))) return null;
+    return (
+      `the expectation on ${had.account} counted ${had.side}s as positive, and would now count ${side}s, as its ` +
+      'shared limit does; add the "side" that it means to the expectation'
+    );
+  }
+  return null;
 }

@@ -9,6 +9,7 @@ export class ChartSizes {
   private readonly byBook = new Map<string, number>();
   private bytes = 0;
 
+  /** @throws {Refused} */
   add(book: string, chart: Chart): void {
     const { byBook } = this;
     const bytes = Buffer.byteLength(chartJson(chart));
