@@ -1,5 +1,5 @@
 /**
- * An account's balances at a past moment, from ordinary queries, so it works at every format level.
+ * An account's balances at a past moment, from ordinary queries, so it works with TigerBeetle too.
  *
  * The change event of the account's last transfer has its balances then. Only expiries can have changed them since, and
  * those have no index by account. If one page has all events up to the moment, it shows them. Otherwise the account's

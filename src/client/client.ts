@@ -156,7 +156,7 @@ export interface ExtendedClient extends Client {
   /**
    * Follows every account, transfer, expiry and record of a book, and waits for new ones until the signal is aborted.
    * It waits through an outage of any length, unless you pass `timeoutMs` here, which then applies to each request.
-   * It needs format level 4, and the right to read all ledgers.
+   * It needs the right to read all ledgers.
    * @throws {HistoryChanged} if the cursor is from before a restore, or from another ledger.
    */
   events(options?: FeedOptions): AsyncIterableIterator<FeedEvent>;

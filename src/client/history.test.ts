@@ -38,9 +38,9 @@ test.each([
   ["the same name, after very many elections", "a", 140_000, 900, "a", 0],
   ["another name", "a", 70_000, 900, "b", 1],
   ["the same name in an older copy of the file", "a", 70_000, 400, "a", 1],
-  ["the first name, after a raise", undefined, 70_001, 900, "a", 0],
+  ["the first name, after an election", undefined, 70_001, 900, "a", 0],
   ["the first name, after a restore", undefined, 140_000, 900, "a", 1],
-  ["a restore to a level without names", "a", 140_000, 900, undefined, 1],
+  ["no name, after a restore", "a", 140_000, 900, undefined, 1],
 ])("a reply with %s", (_, before, view, op, name, restores) => {
   const history = new History();
   history.onReply(70_000, 500, 0, "register", before);

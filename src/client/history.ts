@@ -1,8 +1,8 @@
 /**
  * Notices that a client's ledger was restored or replaced. It serves all sessions of a client, because a restore may or
  * may not end the session. A reply is from another history if its link has another name (wire/history-notice.ts), or if
- * its op or view has gone back, as in a file that was put back from a copy. Without names, it must guess: a restore
- * moves the view far ahead (server/adopt-copy.ts).
+ * its op or view has gone back, as in a file that was put back from a copy. Some replicas cannot name their
+ * history (consensus/clients/history-name.ts). Then the view decides, which a restore moves far ahead (server/adopt-copy.ts).
  *
  * Invariant: an election changes none of these numbers. Books would repeat a read for it, behind later writes.
  */

@@ -2,8 +2,8 @@
  * The notice that writes wait for disk space (docs/protocol/wire.md §7.5): a pong with `disks_full` set, which precedes
  * the ordinary pong. It describes the replica, and says nothing about any request.
  *
- * Invariant: only a ping with `rejectionsMark` gets one. That comes from our own client, whose earlier releases skip a
- * pong with reserved bytes that are not zero. Other clients may not.
+ * Invariant: only a ping with `rejectionsMark` gets one. That comes from our own client. TigerBeetle's clients may
+ * not accept a pong with reserved bytes that are not zero.
  */
 import { resealHeader } from "./build.ts";
 import { pongClientHeader } from "./header.ts";

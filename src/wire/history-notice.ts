@@ -3,7 +3,7 @@
  * the ordinary pong. A restore ends every connection, so the name holds for all replies on this one. The reply to a
  * `register` could not carry it, because a session may outlive a restore.
  *
- * Invariant: as in disk-notice.ts, only our own client gets one, whose earlier releases skip it.
+ * Invariant: as in disk-notice.ts, only our own client gets one.
  */
 import { resealHeader } from "./build.ts";
 import { pongClientHeader } from "./header.ts";

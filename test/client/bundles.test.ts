@@ -1,15 +1,24 @@
 // @module-tag quick
 /** When the client sends bundles, and what becomes of their calls after omissions, rejections and evictions. */
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { isBundle, Operation } from "../../src/protocol/operations.ts";
-import { EvictionReason } from "../../src/protocol/status.ts";
 import { decodeBundle, encodeBundle } from "../reference/books/bundles.ts";
 import type { Received } from "./fake-replica.ts";
-import { connect, endAll, inTime, pass, start, stopTime, until } from "./harness.ts";
+import {
+  connect,
+  endAll,
+  inTime,
+  pass,
+  start,
+  stopTime,
+  until,
+  withoutWindows,
+} from "./harness.ts";
 
 beforeEach(stopTime);
+afterEach(() => void vi.restoreAllMocks());
 afterEach(endAll);
 
 const { postEntries, readBook } = Operation;
@@ -28,10 +37,10 @@ function echo(request: Received, ...omitted: number[]): void {
 }
 
 /** The client has no session yet, so its first calls wait together. */
-async function setUp({ level = 8, operation = postEntries as number, reconnect = false } = {}) {
+async function setUp({ operation = postEntries as number, reconnect = false } = {}) {
   const replica = await start();
   const held: Received[] = [];
-  replica.level = level;
+  replica.level = 8;
   replica.onRequest = (request) => void held.push(request);
   const send = senderOf(connect([replica], { reconnect }))!;
   /** A call of one cell, which is filled with its number. Returns the number in the answer, or the error. */
@@ -77,6 +86,7 @@ test("omitted calls go first in the next bundle, unless they have ended", async 
 });
 
 test("small calls pass a large one and a read only once", async () => {
+  withoutWindows();
   const { call, next } = await setUp();
   const ends = [call(1), call(2, { rows: 8189 }), call(3, { kind: readBook }), call(4)];
   const bundle = await next(1, 4);
@@ -87,6 +97,7 @@ test("small calls pass a large one and a read only once", async () => {
 });
 
 test("a call that was omitted waits again behind those that it had passed", async () => {
+  withoutWindows();
   const { call, next } = await setUp({ operation: readBook });
   const ends = [call(1), call(2, { kind: postEntries }), call(3)];
   echo(await next(1, 3), 3);
@@ -150,32 +161,4 @@ test.each([
   const ends = calls(1, 2);
   answer(await next(1, 2));
   expect(await ends).toEqual([1, 2].map(() => like(/^ERR_INVALID_REPLY unknown/)));
-});
-
-test("a raise counts only once the session has had an op since", async () => {
-  const { replica, call, calls, next } = await setUp({ level: 5, operation: readBook });
-  const readApart = async () => {
-    void calls(1, 2, 3);
-    for (const number of [1, 2, 3]) echo(await next(number));
-    await pass(1100);
-  };
-  await readApart();
-  replica.level = 6;
-  await readApart();
-  await readApart();
-  const ends = Promise.all([call(4, { kind: postEntries }), calls(5, 6)]);
-  echo(await next(4));
-  echo(await next(5, 6));
-  expect(await ends).toEqual([4, [5, 6]]);
-});
-
-test("with reconnect, reads outlive a restore to a level without bundles", async () => {
-  const { replica, held, calls, next } = await setUp({ operation: readBook, reconnect: true });
-  const ends = calls(1, 2);
-  const bundle = await next(1, 2);
-  replica.level = 5;
-  bundle.evict(EvictionReason.invalidRequestOperation);
-  await pass(60_000, () => held.length > 0);
-  for (const number of [1, 2]) echo(await next(number));
-  expect(await ends).toEqual([1, 2]);
 });

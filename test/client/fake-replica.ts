@@ -63,8 +63,10 @@ export class FakeReplica {
   /** Results that are missing in the answer to each call. */
   resultsMissing = 0;
   view = 0;
-  /** The format level that it shows as a single server. Null: it does not know the question. */
+  /** The format level that it shows. Null: it does not know the question, like TigerBeetle. */
   level: number | null = null;
+  /** The highest level of its release. Null: the same as `level`. */
+  supported: number | null = null;
   /** Of this replica, and of the one that it names as the author of its replies. */
   index = 0;
   primary = 0;
@@ -202,7 +204,8 @@ export class FakeReplica {
       const { level } = this;
       if (level !== null) {
         pongWords[pongClientHeader.word.pingTimestampMonotonic] = 1;
-        writePongLevels(pongWords, { level, levelMin: 1, supported: level, max: level });
+        const supported = this.supported ?? level;
+        writePongLevels(pongWords, { level, levelMin: 1, supported, max: supported });
         resealHeader(pong, 0);
       }
       if (this.history !== null) {

@@ -1,6 +1,7 @@
 // @module-tag quick
 /** A write that waits for disk space: what its error says, and how reads pass it (docs/protocol/wire.md §7.5). */
-import { afterEach, beforeEach, expect, test } from "vitest";
+
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { withOutcome } from "../../src/books/transport/outcome.ts";
 import { timedOut } from "../../src/books/transport/timeouts.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
@@ -9,10 +10,23 @@ import { isRead } from "../../src/protocol/operations.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
 import { requestHeader } from "../../src/wire/header.ts";
 import type { FakeReplica, Received } from "./fake-replica.ts";
-import { connect, endAll, inTime, pass, requests, start, stopTime, transfer } from "./harness.ts";
+import {
+  connect,
+  endAll,
+  inTime,
+  pass,
+  requests,
+  start,
+  stopTime,
+  transfer,
+  withoutWindows,
+} from "./harness.ts";
 
 beforeEach(stopTime);
+// window.test.ts covers full disks with a window.
+beforeEach(withoutWindows);
 afterEach(endAll);
+afterEach(() => void vi.restoreAllMocks());
 
 const reads = (replica: FakeReplica) => requests(replica).filter((one) => isRead(one.operation));
 const writes = (replica: FakeReplica) => requests(replica).filter((one) => !isRead(one.operation));
@@ -20,9 +34,9 @@ const parentOf = ({ bytes }: Received): string =>
   bytes.subarray(requestHeader.at.parent, requestHeader.at.parent + 16).join();
 const failureOf = (call: Promise<unknown>) => inTime(call.catch((error: unknown) => error));
 
-async function fullServer(level = 8): Promise<FakeReplica> {
+async function fullServer(): Promise<FakeReplica> {
   const replica = await start();
-  Object.assign(replica, { level, disksFull: true });
+  Object.assign(replica, { level: 8, disksFull: true });
   replica.onRequest = (received) => {
     if (isRead(received.operation) || !replica.disksFull) received.reply();
   };
@@ -106,15 +120,6 @@ test("a read waits behind a write if the notices are old, or only a follower's",
   client.lookupAccounts([1n]).catch(() => {});
   expect(await failureOf(write)).not.toHaveProperty("reason");
   expect([...reads(primary), ...reads(follower)]).toHaveLength(before);
-});
-
-test("a read that would be logged waits, and the write's error still names the disks", async () => {
-  const replica = await fullServer(3);
-  const client = connect([replica]);
-  const write = client.createTransfers([transfer(1n)], { timeoutMs: 1000 });
-  client.lookupAccounts([1n]).catch(() => {});
-  expect(await failureOf(write)).toMatchObject({ reason: "disk_full" });
-  expect(reads(replica)).toEqual([]);
 });
 
 test("a read that the write overtakes is sent anew, and its late reply is ignored", async () => {

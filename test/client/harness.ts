@@ -3,6 +3,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import type { TlsOptions } from "node:tls";
 import { vi } from "vitest";
 import { type ClientInitArgs, createClient, type ExtendedClient } from "../../src/client/client.ts";
+import { Queue } from "../../src/client/queue.ts";
 import type { Transfer } from "../../src/client/records.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { makeTransfer } from "../reference/make.ts";
@@ -47,6 +48,11 @@ export function connect(
   });
   clients.push(client);
   return client;
+}
+
+/** Until mocks are restored, clients send one request at a time, as that of an embedded ledger does. */
+export function withoutWindows(): void {
+  vi.spyOn(Queue.prototype, "wantsWindow", "get").mockReturnValue(false);
 }
 
 export function transfer(id: bigint): Transfer {

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Pace } from "../../src/client/pace.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { connect, endAll, pass, start, stopTime, transfer } from "./harness.ts";
+import { connect, endAll, pass, start, stopTime, transfer, withoutWindows } from "./harness.ts";
 
 beforeEach(stopTime);
 afterEach(endAll);
@@ -43,10 +43,11 @@ function stepsOf(work: () => void): number {
 }
 
 /** A client whose replica has answered one write, and answers no more. */
-async function setUp(level: number) {
+async function setUp(hasWindow = true) {
+  if (!hasWindow) withoutWindows();
   vi.spyOn(Pace.prototype, "nextAtMs", "get").mockReturnValue(0);
   const replica = await start();
-  replica.level = level;
+  replica.level = 8;
   const client = connect([replica]);
   await client.createTransfers([transfer(1n)]);
   replica.onRequest = ignore;
@@ -69,17 +70,16 @@ async function setUp(level: number) {
 
 type Kind = keyof Awaited<ReturnType<typeof setUp>>["kinds"];
 
-test.each<[string, number, Kind[], Kind[], boolean?]>([
-  ["posts behind a read", 7, ["lookup"], ["post"]],
-  ["reads behind a write that waits", 7, ["lookup", "transfer"], ["read"]],
-  ["plain calls among those of books", 7, ["lookup"], ["post", "transfer", "read", "lookup"]],
-  ["lanes that wait for their reads", 7, [], ["read", "lane"]],
-  ["posts without a window", 6, ["lookup"], ["post", "transfer"]],
-  ["posts that wait for the format level", 3, [], ["post"]],
-  ["posts on full disks", 7, ["transfer"], ["post", "transfer"], true],
-  ["posts on full disks, without a window", 6, ["transfer"], ["post", "transfer"], true],
-])("%s take steps in proportion to their number", async (_, level, first, then, areFull) => {
-  const { replica, kinds } = await setUp(level);
+test.each<[string, boolean, Kind[], Kind[], boolean?]>([
+  ["posts behind a read", true, ["lookup"], ["post"]],
+  ["reads behind a write that waits", true, ["lookup", "transfer"], ["read"]],
+  ["plain calls among those of books", true, ["lookup"], ["post", "transfer", "read", "lookup"]],
+  ["lanes that wait for their reads", true, [], ["read", "lane"]],
+  ["posts without a window", false, ["lookup"], ["post", "transfer"]],
+  ["posts on full disks", true, ["transfer"], ["post", "transfer"], true],
+  ["posts on full disks, without a window", false, ["transfer"], ["post", "transfer"], true],
+])("%s take steps in proportion to their number", async (_, hasWindow, first, then, areFull) => {
+  const { replica, kinds } = await setUp(hasWindow);
   replica.disksFull = areFull === true;
   for (const kind of first) kinds[kind](0);
   if (areFull) await pass(200);
@@ -90,7 +90,7 @@ test.each<[string, number, Kind[], Kind[], boolean?]>([
 });
 
 test("so do calls that are aborted together", async () => {
-  const { kinds } = await setUp(7);
+  const { kinds } = await setUp();
   const stop = new AbortController();
   kinds.lookup();
   for (let call = 0; call < calls; call += 1) kinds.post(call, stop.signal);

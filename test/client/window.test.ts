@@ -23,10 +23,10 @@ const endOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 /** Request 1 is answered. The test answers the others, which leave as soon as their order allows. */
-async function setUp({ level = 8, ...options }: { level?: number; reconnect?: boolean } = {}) {
+async function setUp(options: { reconnect?: boolean } = {}) {
   vi.spyOn(Pace.prototype, "nextAtMs", "get").mockReturnValue(0);
   const replica = await start();
-  replica.level = level;
+  replica.level = 8;
   const client = connect([replica], options);
   await client.createTransfers([transfer(99n)]);
   const held: Received[] = [];
@@ -104,23 +104,6 @@ test("eight writes form a chain, and later calls gather", async () => {
   expect([field(last!, "lane"), field(last!, "answered")]).toEqual([1, 2]);
   answer([...sent, last!]);
   expect(new Set(await ends)).toEqual(new Set(["ok"]));
-});
-
-test("a lower level gets one request at a time, until a write follows the pong of a raise", async () => {
-  const { replica, writes, next } = await setUp({ level: 6 });
-  void writes(1, 2);
-  const first = await next(1);
-  replica.level = 7;
-  await pass(300);
-  answer(first);
-  const second = await next(2);
-  void writes(3);
-  await next();
-  expect(field(second[0]!, "lane")).toBe(0);
-  answer(second);
-  await next(3);
-  void writes(4);
-  await next(4);
 });
 
 test("a large write waits for an empty window, and no later one passes it", async () => {
