@@ -81,7 +81,7 @@ const longest = [
   "test/process/soak.test.ts",
   "test/process/upgrades.test.ts",
   "test/docs/samples.test.ts",
-  "test/feeds/sinks.test.ts",
+  "test/feeds/sink-faults.test.ts",
   "test/process/cluster.test.ts",
   "test/console/browser.test.ts",
   "test/process/restore.test.ts",

@@ -1,6 +1,6 @@
 /**
- * The views of books that release 0.2.0 did not have. They derive everything from rows that it wrote too. So an older
- * schema gets them without rewriting a row, and they cannot disagree with the tables. Each takes the quoted schema.
+ * The views of books. They derive everything from the rows, so a stored schema that lacks them gets them without
+ * rewriting a row, and they cannot disagree with the tables. Each takes the quoted schema.
  */
 
 const isPart = "e.action in ('capture-part', 'release-part', 'increase')";
@@ -145,7 +145,7 @@ const listEntries = (schema: string): string => `
       (record->'list'->>'position')::integer as position, (record->'list'->>'size')::integer as size
     from ${schema}.records where type = 'entry' and record->'list' is not null) placed`;
 
-/** Since release 0.4.0. The feed works without them. */
+/** The feed works without these views. */
 export const optionalViews = {
   reversible_lines: reversibleLines,
   account_balances: accountBalances,

@@ -2,8 +2,7 @@
  * The tables and views of the PostgreSQL sink. Rows are only ever added. `seq` numbers the events across all tables.
  * No constraint may refuse what the ledger has accepted, because that would stop the feed for good.
  *
- * Release 0.3.0 has added only columns that may be null, and views. So the version stays, and a runner of release
- * 0.2.0 can share the schema: it stops at an entry that would fill these columns.
+ * A stored schema may lack columns that can be null, and views. `upgradeStatements` adds them, and the version stays.
  */
 import { TransferFlags } from "../../../client/records.ts";
 import { bookViews } from "./book-views.ts";

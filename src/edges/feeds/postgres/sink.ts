@@ -136,7 +136,7 @@ class PostgresSession implements Session<string, EventBatch> {
     await this.readCursorAndCommit();
   }
 
-  /** A role that may only add rows has worked with release 0.3.0, and must go on working. */
+  /** A role that may only add rows goes on without the views that its schema lacks. */
   private async addIfAllowed(statements: readonly string[]): Promise<void> {
     if (statements.length === 0) return;
     try {

@@ -4,8 +4,8 @@
  * Invariants:
  * - Where clear text is banned, only `disable` connects without TLS. With `prefer` and `allow`, anybody on the way could
  *   choose clear text, so they become `verify-full`.
- * - Settings with which release 0.2.0 verified the server's certificate and name still do. That release took nearly
- *   every mention of TLS for `verify-full`, and nobody would notice if an upgrade ended the check.
+ * - Settings with which node-postgres 8 verifies the server's certificate and name do so here too. It takes nearly every
+ *   mention of TLS for `verify-full`. Users rely on that, and nobody would notice if an upgrade ended the check.
  * - All other settings have libpq's meaning.
  */
 import { existsSync, readdirSync } from "node:fs";
@@ -59,7 +59,7 @@ export function tlsModeOf({ host, stated, settings }: PostgresUrl, isBanned: boo
   return { mode };
 }
 
-/** The setting that made release 0.2.0 verify the server, in its order of precedence. */
+/** The setting that makes node-postgres 8 verify the server, in its order of precedence. */
 function verifyingSetting(stated: Settings, settings: Settings): string | undefined {
   const weakModes = ["prefer", "require", "verify-ca"];
   const { sslmode, ssl } = stated;

@@ -72,7 +72,7 @@ test.each([
   },
 );
 
-test("whatever verifies the server in node-postgres 8, as release 0.2.0 used it, still does", () => {
+test("each setting that verifies the server in node-postgres 8 verifies it here too", () => {
   const warning = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => {
     warning.mockRestore();

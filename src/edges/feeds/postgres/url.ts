@@ -71,7 +71,7 @@ const supported = {
   sslsni: { variable: "PGSSLSNI", values: ["1"] },
   tcp_user_timeout: { values: ["0"] },
 
-  // Extensions of node-postgres, which release 0.2.0 accepts. So is `sslmode=no-verify`.
+  // These are extensions of node-postgres, and so is `sslmode=no-verify`.
   ssl: { values: ["true", "1", "0", "no-verify"] },
   uselibpqcompat: { values: ["true", "false"] },
   statement_timeout: { values: number },
