@@ -80,14 +80,7 @@ function Workspace() {
       );
     if (opened.value) return <BookPage book={opened.value} />;
     if (name === undefined && books.value) {
-      if (page === "search") return <Search />;
-      if (books.value.complete) return <PlainOverview />;
-      return (
-        <Heading
-          title="Choose a book"
-          about="Your token may not list the books. Enter the name of yours in the menu."
-        />
-      );
+      return page === "search" ? <Search /> : <PlainOverview />;
     }
     const waiting = name === undefined ? books : opened;
     return (

@@ -7,8 +7,6 @@ import { submitted } from "./toolbar.tsx";
 
 export interface BookList {
   items: { name: string }[];
-  /** Otherwise the token may not list the books, and its user types a name. */
-  complete: boolean;
 }
 
 export const Brand = () => (
@@ -24,7 +22,7 @@ const menuBooksMax = 1000;
 function BookChoice({ books, name }: { books: BookList; name: string | undefined }) {
   const open = (book?: string) =>
     go(link("overview", { book, currency: undefined, without: undefined }));
-  if (!books.complete || books.items.length > menuBooksMax) {
+  if (books.items.length > menuBooksMax) {
     return (
       <form onSubmit={submitted(({ book }) => open(book))}>
         <label>

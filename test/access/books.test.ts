@@ -1,6 +1,5 @@
 /** Rights and posters of books, on real servers. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { channelOf } from "../../src/books/book.ts";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { Channel } from "../../src/books/transport/channel.ts";
 import { post } from "../../src/books/writes/post.ts";
@@ -20,7 +19,6 @@ import { preventOverlap } from "../support/pace.ts";
 import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { ConnectorProcess } from "../support/processes/connector.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
-import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { digestOf, reload, SecurityFolder, Visitor } from "./secured.ts";
 
 /** The name, its rights, and whether it may read, post to and change the book "main". */
@@ -281,25 +279,13 @@ test("entries are counted by their result, without dry runs", async () => {
   expect(series.map((name) => after[name]! - before[name]!)).toEqual([1, 2, 3, 7]);
 });
 
-test("a new cluster waits for its level, and verifies a certificate's name through every replica", async () => {
+test("a new cluster serves before its last replica starts, and verifies a certificate's name through every replica", async () => {
   const cluster = await ClusterProcesses.format(3);
   const start = (replica: number) =>
     ServerProcess.start(cluster.files[replica]!, { addresses: cluster.addresses, args: files.tls });
   await Promise.all([start(0), start(1)]);
-  const client = connect(cluster.ports, { tls });
-  const opening = repeatIfDisturbed(() => {
-    const startMs = performance.now();
-    return openBooks(client).catch((error) => {
-      if (error.code === "ERR_FORMAT_LEVEL" && performance.now() - startMs > 9000)
-        throw new Disturbed(
-          "the last replica took longer to start than a call waits for the level",
-        );
-      throw error;
-    });
-  });
-  expect(await client.lookupAccounts([1n])).toEqual([]);
+  await (await openBooks(connect(cluster.ports, { tls }))).define(chart);
   await start(2);
-  await (await opening).define(chart);
   for (const port of cluster.ports) {
     const books = await openBooks(connect([port], { tls }));
     await books.post(`${port}`, entry);
@@ -318,9 +304,8 @@ test("the dry run of a lock or an update needs the right of the real call", asyn
   expect(await all(keeper.records())).toEqual(records);
 });
 
-test("the right to post is enough to ask for the level, but not to force within a list", async () => {
+test("the right to post is not enough to force within a list", async () => {
   const books = await booksOf("shop");
-  expect(await channelOf(books).askLevel()).toBe(true);
   const force = [{ account: ada, past: ["limits" as const] }];
   const list = [
     { key: "listed", entry },

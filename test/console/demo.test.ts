@@ -23,11 +23,3 @@ test("the demo completes an interrupted year, and then changes nothing", async (
   for (const currency of ["USD", "EUR"])
     expect((await books.report("income", currency)).netIncome).toMatch(/^[1-9]/);
 });
-
-test("at format level 4, the demo does without the entries that need a later one", async () => {
-  const books = await openBooks(":memory:", { levelMax: 4 });
-  onTestFinished(() => books.close());
-  await fillDemo(books);
-  expect((await books.chart())!.lockedThrough).toBeDefined();
-  expect((await books.entries({ tags: { kind: "preorder" } }).page()).items).toEqual([]);
-});

@@ -6,10 +6,10 @@ import {
   AccountFlags,
   createClient,
   HistoryChanged,
-  type LedgerOptions,
   openLedger,
 } from "../../src/embedded/index.ts";
 import { ada, bob, line, openShop } from "../books/shop.ts";
+import { lastRelease, releasedModule } from "../releases/modules.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
@@ -21,8 +21,8 @@ afterAll(cleanUp);
 const fresh = () => join(temporaryFolder(), "new");
 const accounts = [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 }));
 
-async function open(path: string, options?: LedgerOptions) {
-  const ledger = await openLedger(path, options);
+async function open(path: string) {
+  const ledger = await openLedger(path);
   onTestFinished(() => ledger.close());
   return ledger;
 }
@@ -37,14 +37,18 @@ async function restored(from: string, ...args: string[]) {
 
 test("the feed has what every earlier level has written", async () => {
   const path = fresh();
+  const released = releasedModule<{ openLedger: typeof openLedger }>(
+    lastRelease,
+    "embedded/index.js",
+  );
   for (const levelMax of [1, 2, 3]) {
-    const ledger = await open(path, { levelMax });
+    const ledger = await released.openLedger(path, { levelMax });
+    onTestFinished(() => ledger.close());
     await ledger.createAccounts(accounts);
     await ledger.createTransfers(transfersOf(1000 * levelMax, 1000));
-    await expect(ledger.readEvents()).rejects.toMatchObject({ code: "ERR_FORMAT_LEVEL" });
     await ledger.close();
   }
-  const { events } = await (await open(path, { levelMax: 4 })).readEvents();
+  const { events } = await (await open(path)).readEvents();
   expect(events.map(({ data }) => data)).toMatchObject([...accounts, ...transfersOf(1000, 3000)]);
 });
 

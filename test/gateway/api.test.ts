@@ -8,8 +8,9 @@ import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
 import { limits } from "../../src/edges/gateway/limits.ts";
 import { routes } from "../../src/edges/gateway/routes.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { until } from "../support/processes/cluster.ts";
-import { cleanUp, freshDataFile, ServerProcess, startFresh } from "../support/processes/server.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
 import { type Api, bearer, putHead, startGateway } from "./http.ts";
 
 let server: ServerProcess;
@@ -187,22 +188,6 @@ test("the ledger works out amounts, and a frozen branch refuses them", async () 
   expect((await put("gift", line("bank", `${ada}:new`, 1))).outcome).toBe("422 account_frozen");
 });
 
-test("an entry that needs a higher format level says so, and leaves the rest of its bulk alone", async () => {
-  const old = await ServerProcess.start(freshDataFile(), { args: ["--level-max=4"] });
-  onTestFinished(() => old.kill());
-  const { api } = await startGateway(old.port);
-  const book = "/v1/books/main";
-  await api.put(`${book}/chart`, chart);
-  const release = { settles: "k0", action: "release" };
-  const problem = { code: "format_level", detail: expect.stringContaining("--level-max=5") };
-  const entries = [...many(1).entries, { key: "end", ...release }];
-  expect((await api.send("POST", `${book}/entries`, { entries })).body.results).toMatchObject([
-    { status: 201 },
-    { status: 409, problem },
-  ]);
-  expect((await api.put(`${book}/entries/end`, release)).body).toMatchObject(problem);
-});
-
 test("settings, locks, lists, reports and CSV", async () => {
   const { api, book } = await shop();
   await api.send("POST", `${book}/entries`, many(250, "=1+1"));
@@ -290,12 +275,21 @@ test("plain records page in both directions", async () => {
   expect((await api.get(`/v1/accounts/${2n ** 128n}`)).status).toBe(400);
 });
 
-test("a ledger below the level of books still shows its plain records", async () => {
-  const old = await startFresh({ args: ["--level-max=3"] });
+test("a server below the served level gives 409, and the status shows when it is gone", async () => {
+  const main = releasedMain(lastRelease);
+  const old = await startFresh({
+    release: { name: lastRelease, main },
+    main,
+    args: ["--level-max=7"],
+  });
   const { api } = await startGateway(old.server.port);
-  expect((await api.put("/v1/books/main/chart", chart)).outcome).toBe("409 format_level");
+  const problem = { code: "format_level", detail: expect.stringContaining("--level-max=8") };
+  expect(await api.put("/v1/books/main/chart", chart)).toMatchObject({
+    status: 409,
+    body: problem,
+  });
   for (const path of ["/v1/books", "/v1/accounts"])
-    expect((await api.get(path)).body.items).toEqual([]);
+    expect((await api.get(path)).outcome).toBe("409 format_level");
   await old.server.kill();
   expect((await api.get("/v1/status")).body).toMatchObject({
     healthy: false,

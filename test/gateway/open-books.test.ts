@@ -23,7 +23,7 @@ test("a gateway keeps every book of a full ledger open, unless its heap is small
   ]);
 });
 
-test("a gateway with one session keeps more books open than level 6 has", async () => {
+test("a gateway with one session keeps more than 1,000 books open", async () => {
   const names = times(1100, (number) => `tenant-${number}`);
   const { gateway, api } = await startGateway(0, {
     ledger: await ledgerWith(names),

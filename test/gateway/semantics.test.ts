@@ -126,7 +126,7 @@ test("an entry is the same with null for its unset fields, and with more zeros",
     expect(await put("bad", entry)).toBe("400 malformed");
 });
 
-test("empty lists of a generated client release no hold, unless release 0.2.0 took them so", async () => {
+test("empty lines release a hold, unless a null beside an empty list shows a generated client", async () => {
   const { books, put } = await shop();
   await books.post("cart", { lines, hold: {} });
   const lists = { lines: [], expect: [] };

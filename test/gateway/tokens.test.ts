@@ -8,10 +8,8 @@ import type { Route } from "../../src/edges/gateway/route.ts";
 import { routes } from "../../src/edges/gateway/routes.ts";
 import { digestOf, reload, SecurityFolder } from "../access/secured.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
-import { releasedData, releasedMain } from "../releases/released.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
-import { nightlyTest } from "../support/sweeps.ts";
 import { type Api, bearer, putHead, startGateway } from "./http.ts";
 
 const identity = (name: string, rights: object) => ({ name, tokens: [digestOf(name)], ...rights });
@@ -215,17 +213,6 @@ test("a server without an access file serves nobody through the gateway", async 
     expect((await api.with(bearer("any")).get(path)).status).toBe(401);
   }
   expect(logged.join()).toContain("start it with --access");
-});
-
-nightlyTest("neither does one of the release before", async () => {
-  const [file] = releasedData("c05a9a5", "single").files;
-  const old = await ServerProcess.start(file!, { args: files.tls, main: releasedMain("c05a9a5") });
-  const { api } = await startGateway(old.port, { tls, timeoutMs: 1000 });
-  expect((await api.with(bearer("any")).get("/v1/accounts")).status).toBe(503);
-  await until(
-    () => old.log.includes("its hello is"),
-    () => old.log,
-  );
 });
 
 test("only an administrator of the book changes a shared limit", async () => {

@@ -1,7 +1,7 @@
 /**
- * Clients that were built for logged reads. They mix reads and writes while a cluster of c05a9a5 is upgraded, raises its
- * level and fails over. The whole sweep adds earlier official clients from the registry, and runs their own tests.
- * After the raise, a present client posts entries beside them.
+ * TigerBeetle's clients were built for logged reads. They mix reads and writes while a cluster of the last release is
+ * upgraded, raises its level and fails over. That release's own client runs beside them, and after the raise today's
+ * posts entries. The whole sweep adds earlier official clients from the registry, and runs their own tests.
  */
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -10,7 +10,7 @@ import { createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { ada, chart, line } from "../books/shop.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
@@ -37,8 +37,10 @@ beforeAll(() => {
 afterAll(cleanUp);
 
 test("clients see every acknowledged write through an upgrade and failovers", sweep, async () => {
-  const oldMain = releasedMain("c05a9a5");
-  const cluster = await ClusterProcesses.start(3, { release: { name: "c05a9a5", main: oldMain } });
+  const oldMain = releasedMain(lastRelease);
+  const cluster = await ClusterProcesses.start(3, {
+    release: { name: lastRelease, main: oldMain },
+  });
   const { ports } = cluster;
   const paths = [
     join(dirname(oldMain), "..", "dist", "client", "index.js"),

@@ -10,15 +10,17 @@ import { getHeapStatistics } from "node:v8";
 import { channelOf, openBook } from "../../books/book.ts";
 import { Watch } from "../../books/traps/watch.ts";
 import type { Books } from "../../books/types.ts";
-import { levelLatest, levelOfBooks } from "../../core/format-level.ts";
+import { levelLatest } from "../../core/format-level.ts";
 
 /** About three times what an open book with 50 rules takes, which leaves most of the heap to requests. Bytes. */
 const heapPerBook = 96 * 1024;
+/** Even a gateway with a small heap keeps this many books open. */
+const openBooksMin = 1000;
 
 /** All books of a full ledger, unless they would crowd a small heap. */
 export function booksForHeap(heapBytes = getHeapStatistics().heap_size_limit): number {
   const fitting = Math.floor(heapBytes / heapPerBook);
-  return Math.min(levelLatest.booksMax, Math.max(levelOfBooks.booksMax, fitting));
+  return Math.min(levelLatest.booksMax, Math.max(openBooksMin, fitting));
 }
 
 export class BookBudget {

@@ -23,7 +23,7 @@ const problems = {
   401: "The token is missing, or the cluster does not accept it.",
   403: "The token lacks a right, or the request comes from a foreign page.",
   404: "There is no such book, account or entry.",
-  409: "The ledger's state does not allow this, such as a format level that is too low (format_level).",
+  409: "The ledger's state does not allow this, or its servers need an upgrade (format_level).",
   412: "If-Match or If-None-Match does not hold. Nothing was changed.",
   413: "The body is too large or too deep.",
   415: "The body is not application/json.",

@@ -121,7 +121,7 @@ const sharedBy = <Rule extends TSchema>(rule: Rule) =>
   optional(
     mapOf(
       rule,
-      "Limits that a name shares with all accounts below it. Each `*` is exactly one part. Needs format level 8.",
+      "Limits that a name shares with all accounts below it. Each `*` is exactly one part.",
     ),
   );
 const revision = Type.Integer({
@@ -222,7 +222,7 @@ const balance = {
   version: moment("When an entry or an expiry last touched the account."),
 };
 const incoming = money(
-  "What open holds may still add. Unless the request states a `side`: only now, and from format level 5 on.",
+  "What open holds may still add. Unless the request states a `side`: only now.",
 );
 const sideWith = (more: string) =>
   optional(oneOf(["debit", "credit"], `The side that counts as positive. ${more}`));
@@ -231,7 +231,7 @@ const usualSide = "Default: that of the name's type, or else of its first accoun
 export const statedSide = sideWith(usualSide);
 const ofGuard =
   "Default: that of a shared branch, or of the name's type, or else of its first account.";
-const guardSide = sideWith(`${ofGuard} Needs format level 7.`);
+const guardSide = sideWith(ofGuard);
 export const Balance = object({ ...balance, incoming: optional(incoming), side }, "Balance");
 export const AccountBalance = object({ account: name, ...Balance.properties }, "AccountBalance");
 
@@ -273,11 +273,7 @@ const Expectation = object(
   {
     account: name,
     min: optional(money("The least available balance after the entry.")),
-    max: optional(
-      money(
-        "The greatest balance after the entry, counting what holds may add. Below format level 7: the greatest available balance.",
-      ),
-    ),
+    max: optional(money("The greatest balance after the entry, counting what holds may add.")),
     version: optional(moment("The version of its balance before the entry.")),
     currency: optional(currency),
     exact: optional(exact),
@@ -298,11 +294,11 @@ const Line = object(
     upTo: optional({
       ...name,
       description:
-        "Only in requests: the debit or credit account, or from format level 6 on a name above it. " +
+        "Only in requests: the debit or credit account, or a name above it. " +
         "The line lowers its available balance to `floor` at most.",
     }),
     floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
-    side: sideWith(`Only in requests, with \`upTo\`. ${ofGuard} Needs format level 7.`),
+    side: sideWith(`Only in requests, with \`upTo\`. ${ofGuard}`),
     memo: optional(text()),
   },
   "Line",
@@ -398,7 +394,7 @@ export const Bulk = object(
     entries: listOf(object({ key, ...newEntry }, "KeyedEntry"), { maxItems: limits.bulkEntries }),
     atomic: optional(
       flag(
-        `Books up to ${bookLimits.listEntries} entries all or none. If one is refused, the others have the code \`other_refused\`. Needs format level 6.`,
+        `Books up to ${bookLimits.listEntries} entries all or none. If one is refused, the others have the code \`other_refused\`.`,
       ),
     ),
   },
@@ -417,9 +413,7 @@ export const BulkResults = object({ results: listOf(BulkResult) }, "BulkResults"
 export const BookList = object(
   {
     items: listOf(object({ name: text() }, "Book")),
-    complete: flag(
-      "These are all books that the caller may read. False only with replicas of release 0.2.0.",
-    ),
+    complete: flag("Always true: the list has all books that the caller may read."),
   },
   "BookList",
 );
