@@ -20,7 +20,7 @@ const layoutWithoutLevel: Canary = {
   name: "layout-without-level",
   what: "the ledger's snapshot gains a field without a new level",
   replicasMin: 3,
-  overrides: directed.exactExpiriesAtLevel1,
+  overrides: directed.oldPrimary,
   install({ stateMachine, storage }) {
     const { snapshot, restore } = stateMachine;
     stateMachine.snapshot = (target, at) => {
@@ -89,7 +89,7 @@ const servesOldLog: Canary = {
   what: "a replica takes requests before its log has reached the level that it serves",
   objection: /(prepares op \d+|answers a request) at level/,
   replicasMin: 3,
-  overrides: directed.requestsAtRaise,
+  overrides: directed.oldPrimary,
   install({ replica }) {
     replica.requests["awaitsRaise"] = () => false;
   },

@@ -28,10 +28,10 @@ function events(mix: GivenMix, load: Partial<LoadOptions> = {}): SwarmOverrides 
   return only({}, { programs: 0, eventsMax: 40, thinkUs: second / 10, mix: given, ...load });
 }
 
-/** The last release leads at this level until the faults would end, and the third replica follows with this one. */
+/** The last release writes most of the log at this level. No checkpoint covers it, so this release replays all of it. */
 function atLevel(level: number, kind: SwarmOverrides): SwarmOverrides {
-  const oldLog = { level, endShare: 0, gapOps: 1000 };
-  return { ...kind, replicas: 3, standbys: 1, rollout: { oldLog } };
+  const oldLog = { level, endShare: 0.8, gapOps: 0 };
+  return { ops: 100, ...kind, replicas: 1, longJournal: true, rollout: { oldLog } };
 }
 
 const writes = [
@@ -268,10 +268,11 @@ export const damagedStops = only({ stopUs: 2 * second, stopRotShare: 1 }, idleCl
 
 // ── Old logs ───────────────────────────────────────────────────────────────────────────────────
 
-/** This release meets requests before it has raised a log of level 5, because clients repeat them often. */
-export const requestsAtRaise: SwarmOverrides = {
-  ...only({}, { ...busyClients, thinkUs: second / 100, retryUs: second / 100 }),
-  rollout: { oldLog: { level: 5, endShare: 0.2, gapOps: 0 } },
+/** A standby holds the level down, so the last release leads until the faults would end, and this one follows it. */
+export const oldPrimary: SwarmOverrides = {
+  ...only({}, { ...busyClients, retryUs: second / 500 }),
+  standbys: 1,
+  rollout: { oldLog: { level: 1, endShare: 0, gapOps: 1000 } },
 };
 
 /** One member is upgraded while the others hold the cluster back. */
