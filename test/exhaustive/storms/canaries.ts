@@ -126,7 +126,7 @@ export const stormCanaries: readonly StormCanary[] = [
   canary(
     "pairs",
     "alone-on-first-pong",
-    "one of two takes a pong of view 0 for that of an earlier release, which has seen any view",
+    "one of two takes a pong of view 0 as proof that its peer has seen any view",
     "a replacement would assume view",
     (replica) => {
       const pongView = hearPongs(replica);

@@ -116,7 +116,8 @@ const pairs: Family = (dice) => {
   ];
   const beginning: Move[] = [...dice.maybe(0.5, hang(), wait(0.5), { do: "free disks" }), write(2)];
   const moves = [...beginning, loseFile(dice.below(2)), wait(5), ...dice.several(4, 8, episode)];
-  return { replicas: 2, checkpointInterval: 6, moves };
+  // Once a file counts its starts, a peer turns most old pings away for their mark, which masks the other rules.
+  return { replicas: 2, checkpointInterval: 6, isUncounted: dice.chance(0.75), moves };
 };
 
 /** One replica loses its file again and again, while superblocks hang and the messages of elections go astray. */

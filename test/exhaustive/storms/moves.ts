@@ -46,5 +46,7 @@ export interface Storm {
   readonly checkpointInterval: number;
   /** These replicas finish a checkpoint as early as they can. */
   readonly eager: readonly number[];
+  /** No file counts its starts, as is the case until the first raise of a log. */
+  readonly isUncounted?: boolean;
   readonly moves: readonly Move[];
 }

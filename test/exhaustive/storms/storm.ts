@@ -330,6 +330,7 @@ class Run {
       if (this.storm.eager.includes(index)) {
         Object.assign(parts.checkpointer["options"], { earlyFinishOps: 1 });
       }
+      if (this.storm.isUncounted) parts.replica.watch["start"]["count"] = () => {};
       let { syncing, recovering, checkpointOp } = superblock;
       const onSuperblock = (): void => {
         if (!superblock.syncing) judge.syncs.hasComplete(index, superblock.checkpointOp);
