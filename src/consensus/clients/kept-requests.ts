@@ -1,7 +1,7 @@
 /**
- * Keeps the newest request of each client and lane that reached this replica while it was not the primary, or was
- * handing over. A request forwarded to a primary that has just crashed is lost, and the client retries only after its
- * timeout. The kept copy goes to the next primary as soon as there is one.
+ * Keeps the newest request of each client and lane that reached this replica while it was not the primary, was
+ * handing over, or had its log still to raise. A request forwarded to a primary that has just crashed is lost, and the
+ * client retries only after its timeout. The kept copy goes to the next primary as soon as there is one.
  *
  * Keeping a request promises nothing: the replica that takes it checks it like a newly arrived one.
  *
