@@ -7,8 +7,8 @@ import { SessionReserve } from "./session-reserve.ts";
 const healthy = FitnessFlag.votes | FitnessFlag.open;
 
 /** The head after two idle seconds at op 470. Replica 1 reports these flags, and replica 2 syncs. */
-function headAfterRest(flags: number, headLevel: number): number {
-  const state = { op: 470, headLevel, replicaCount: 3, quorums: { replication: 2 } };
+function headAfterRest(flags: number): number {
+  const state = { op: 470, replicaCount: 3, quorums: { replication: 2 } };
   const parts = {
     followers: {
       reporting: (all: number, none = 0) => ((flags & (all | none)) === all ? 0b10 : 0),
@@ -24,13 +24,12 @@ function headAfterRest(flags: number, headLevel: number): number {
 }
 
 test("the log moves into the next interval beside a follower that syncs", () => {
-  expect(headAfterRest(healthy, 7)).toBe(481);
+  expect(headAfterRest(healthy)).toBe(481);
 });
 
 test.each([
-  ["is down", 0, 7],
-  ["is full", healthy | FitnessFlag.lacksRoom, 7],
-  ["is healthy, but the level admits releases that send no reports", healthy, 6],
-])("it stays if the other follower %s", (_, flags, level) => {
-  expect(headAfterRest(flags, level)).toBe(470);
+  ["is down", 0],
+  ["is full", healthy | FitnessFlag.lacksRoom],
+])("it stays if the other follower %s", (_, flags) => {
+  expect(headAfterRest(flags)).toBe(470);
 });

@@ -51,7 +51,7 @@ test.each([
 
 test.each([
   ["holds back for it", true],
-  ["does not, as in earlier releases", false],
+  ["does not hold back", false],
 ])(
   "one whose checkpoints are old as soon as they are whole opens one all the same: the primary %s",
   (_, holds) => {

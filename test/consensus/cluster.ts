@@ -240,7 +240,7 @@ export class Node {
     if (isFromPeer) {
       assert(headerRule(message.bytes, message.words, 0) === HeaderRule.ok, "header rules hold");
     }
-    // An earlier release has stricter rules, and its bus drops what breaks them.
+    // The last release may have stricter rules, and its bus drops what breaks them.
     const dropped =
       isFromPeer && this.release.headerRule(message.bytes, message.words, 0) !== HeaderRule.ok;
     const sender = connection === fromReplica ? this.trustedPeer() : connection;

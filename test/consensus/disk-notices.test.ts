@@ -15,11 +15,11 @@ import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient } from "./cluster.ts";
-import { reach } from "./schedules.ts";
+import { isRaised, reach } from "./schedules.ts";
 
 function start(writesWait: boolean) {
   const cluster = new Cluster(3);
-  reach(cluster, () => cluster.level([0, 1, 2]) && cluster.primary!.replica.readsSkipLog);
+  reach(cluster, () => cluster.level([0, 1, 2]) && isRaised(cluster));
   const primary = cluster.primary!;
   // Only the notice, so that a write still enters the pipeline.
   Object.defineProperty(primary.replica.port, "writesWait", { get: () => writesWait, set() {} });

@@ -21,7 +21,7 @@ import { encodeRequest, Operation, splitReply } from "../reference/operations.ts
 import type { Account, Transfer } from "../reference/records.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient } from "./cluster.ts";
-import { reach, said, wait } from "./schedules.ts";
+import { isRaised, reach, said, wait } from "./schedules.ts";
 import { gridAt, mebibyte, small, Volume } from "./volume.ts";
 
 const batchSize = 2000;
@@ -39,7 +39,7 @@ class World extends Cluster {
     // The first primary is replica 1.
     for (const [turn, limit] of limits.entries()) this.volumes[(turn + 1) % 3]!.limitBytes = limit;
     for (const node of this.nodes) node.start();
-    reach(this, () => this.level([0, 1, 2]) && this.primary!.replica.readsSkipLog);
+    reach(this, () => this.level([0, 1, 2]) && isRaised(this));
     expect(this.primary!.index).toBe(1);
     this.writer = this.connect();
     const accounts = encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]);

@@ -23,7 +23,7 @@ import {
 } from "../reference/books/wire.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, type ClusterOptions, fromClient, type Node } from "./cluster.ts";
-import { reach } from "./schedules.ts";
+import { isRaised, reach } from "./schedules.ts";
 
 const { change, post, read } = BookOperation;
 const { waitsMin } = defaultReadBudgets;
@@ -48,7 +48,7 @@ class ColdShop extends Cluster {
   constructor(replicaCount: number, options: ClusterOptions) {
     super(replicaCount, options);
     this.askTimes(2);
-    reach(this, () => this.primary!.replica.readsSkipLog);
+    reach(this, () => isRaised(this));
     for (const reader of this.readers) {
       this.others.push(reader);
       this.primary!.receive(reader.register(), fromClient);

@@ -106,7 +106,7 @@ test("one of two keeps its checkpoint while an op waits for its own disk", () =>
   const resume = hangGridReads(slow);
   // Id, ledger and code of an account that exists. Its row must be read.
   const words = new Uint32Array(32);
-  [words[0], words[28], words[29]] = [300, 1, 1];
+  [words[0], words[28], words[29]] = [200, 1, 1];
   const body = encodeRequest(Operation.createAccounts, [new Uint8Array(words.buffer)]);
   cluster.answer(cluster.client.request(Operation.createAccounts, body));
   writeUntil(cluster, 17, 1);

@@ -2,7 +2,6 @@
 import { expect, test } from "vitest";
 import { superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
-import { loadRelease } from "../releases/in-process.ts";
 import { blankFile, Cluster, fromReplica, type Node } from "./cluster.ts";
 import {
   acknowledged,
@@ -345,20 +344,6 @@ test("one of two does not go through views on a late pong from the cluster's fir
   expectLateViewIgnored(cluster, lost, other, late);
 });
 
-test("two replicas restart while one with release 0.3.0 is being rebuilt", () => {
-  const [cluster, primary, lost] = begin(2, { levels: { max: 5 } });
-  const op = acknowledged(cluster);
-  lost.release = loadRelease("0514db22");
-  cluster.lost.add(Command.getPrepare);
-  replaceFile(lost);
-  reach(cluster, () => lost.opened && lost.replica.isNormalFollower);
-  cluster.lost.clear();
-  lost.restart();
-  primary.restart();
-  reach(cluster, () => votes(lost));
-  expectKept(cluster, op);
-});
-
 test("a replacement regains its vote although a peer told it alone of a new view, and died", () => {
   const [cluster, primary, lost, ahead] = begin(5);
   cluster.lost.add(Command.getPrepare);
@@ -377,25 +362,4 @@ test("a replacement regains its vote although a peer told it alone of a new view
   cluster.loses = () => false;
   cluster.lost.clear();
   reach(cluster, () => votes(lost));
-});
-
-test("one of two does not go through views unseen by a peer with release 0.3.0", () => {
-  const [cluster, lost, other] = begin(2, { levels: { max: 5 } });
-  other.release = loadRelease("0514db22");
-  const ping = pingWithoutVote(cluster, other);
-  const stranded = otherClient(cluster);
-  wait(cluster, 1.5);
-  let late: Uint8Array | null = null;
-  cluster.loses = (from, _, bytes) => {
-    const command = commandOf(bytes);
-    if (from === lost.index && command === Command.view) late = bytes;
-    return command !== (from === lost.index ? Command.ping : Command.pong);
-  };
-  lost.receive(ping, fromReplica);
-  stranded.send(lost);
-  wait(cluster, 30);
-  lost.stop();
-  other.release = lost.release;
-  other.restart();
-  expectLateViewIgnored(cluster, lost, other, late);
 });

@@ -1,7 +1,6 @@
-/** When a cluster raises its format level, and how members that come later follow. */
+/** When a cluster raises its format level from 8 to 9, and how members that come later follow. */
 import { describe, expect, test } from "vitest";
-import { changedPagesDefault, levelLatest } from "../../src/core/format-level.ts";
-import { Operation } from "../../src/protocol/operations.ts";
+import { changedPagesDefault, levelLatest, levelServed } from "../../src/core/format-level.ts";
 import { rootSettings } from "../../src/storage/checkpoint/root.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectJournal, inspectSuperblock } from "../../src/wal/inspect.ts";
@@ -10,8 +9,6 @@ import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { levelsHeader } from "../../src/wire/levels-message.ts";
 import { writePrepareLevel } from "../../src/wire/upgrade.ts";
-import { emptyRequest } from "../books/empty-request.ts";
-import { encodeBundle } from "../reference/books/bundles.ts";
 import { frameFrom } from "../wire/bytes.ts";
 import * as make from "../wire/replica-samples.ts";
 import { Cluster, fromReplica, type Node } from "./cluster.ts";
@@ -20,32 +17,43 @@ import {
   allow,
   asksReady,
   expectRaised,
+  heldAt,
   isUpgrade,
-  journalsLaterLevel,
+  journalsLevelAbove,
   levelsOf,
   pass,
   postponed,
+  runLastRelease,
+  upgrade,
 } from "./raising.ts";
 
-const latest = levelLatest.number;
+const [served, latest] = [levelServed.number, levelLatest.number];
 const unknown = latest + 1;
 /** In the notation of `levelsOf`. */
-const [marked, raised] = [`1/${latest}`, `${latest}/${latest}`];
+const [held, marked, raised] = [
+  `${served}/${served}`,
+  `${served}/${latest}`,
+  `${latest}/${latest}`,
+];
+const refusal = `The data file has format version ${latest}, this program reads 1 to ${served}.`;
 const followerOf = (cluster: Cluster): Node => cluster.nodes[(cluster.primary!.index + 1) % 3]!;
 const notesWith = (node: Node, text: string): string[] =>
   node.notes.filter((note) => note.includes(text));
 
 describe("a cluster", () => {
-  test("rises by itself with one op, and its checkpoints record that", () => {
+  test("rises by itself with two ops, and its checkpoints record that", () => {
     const cluster = new Cluster(3, { standbyCount: 1 });
     pass(cluster, 3);
     for (const node of cluster.nodes) {
       // The other op is the first pulse of every log.
-      expect(node.replica.op).toBe(2);
-      expect(notesWith(node, "format")).toEqual([
-        `data file raised to format version ${latest}: earlier releases cannot open it any more`,
-        `running at format level ${latest} from op 1`,
+      expect(node.replica.op).toBe(3);
+      expect(notesWith(node, "format level")).toEqual([
+        `running at format level ${served} from op 1`,
+        `running at format level ${latest} from op 3`,
       ]);
+      expect(notesWith(node, "format version").at(-1)).toBe(
+        `data file raised to format version ${latest}: earlier releases cannot open it any more`,
+      );
     }
     expectRaised(cluster);
     const { replica } = cluster.nodes[0]!;
@@ -61,8 +69,8 @@ describe("a cluster", () => {
   });
 
   test.each([
-    ["a follower postpones", 2, { max: 1 }, "--level-max=1"],
-    ["a standby has only level 1", 3, { supported: 1 }, "no answer: down, or an earlier release"],
+    ["a follower postpones", 2, { max: served }, `--level-max=${served}`],
+    ["a standby lacks the level", 3, { supported: served }, "an earlier release"],
     ["a follower is down", 2, null, "no answer: down, or an earlier release"],
     ["a standby is down", 3, null, "no answer: down, or an earlier release"],
   ])("waits while %s", (_, index, levels, reason) => {
@@ -74,7 +82,7 @@ describe("a cluster", () => {
     if (levels === null) odd.stop();
     cluster.askTimes(2);
     pass(cluster, 12);
-    expect(levelsOf(cluster)).toMatch(/^(1\/1 ?)+$/);
+    expect(new Set(levelsOf(cluster).split(" "))).toEqual(new Set([held]));
     expect(notesWith(cluster.primary!, "waits")).toEqual([
       `format level ${latest} waits for replica ${index} (${reason})`,
     ]);
@@ -82,72 +90,77 @@ describe("a cluster", () => {
     expectRaised(cluster);
   });
 
-  test.each([
-    ["request to a book", Operation.postEntries, emptyRequest()],
-    [
-      "bundle",
-      Operation.writeBundle,
-      encodeBundle([{ operation: Operation.postEntries, body: emptyRequest() }]),
-    ],
-  ])("lets a %s wait while the raise is in progress", (_, operation, body) => {
+  test("with a member of 0.6.0 stays at its level, and all write the same checkpoints", () => {
+    const setUp = (node: Node): void => {
+      if (node.index === 2) runLastRelease(node);
+    };
+    const cluster = new Cluster(3, { setUp });
+    const old = cluster.nodes[2]!;
+    expectRaised(cluster, served);
+    cluster.primary!.restart();
+    expectRaised(cluster, served);
+    expect(cluster.primary).toBe(old);
+    allow(old);
+    expectRaised(cluster);
+    old.stop();
+    runLastRelease(old);
+    expect(() => old.start()).toThrow(refusal);
+  });
+
+  test("takes 0.6.0 back in full, just after its successor has agreed to the raise", () => {
     const cluster = postponed();
-    const request = cluster.client.request(operation, body);
-    cluster.primary!.receive(request, fromReplica);
-    expect(cluster.evictions.splice(0)).toMatchObject([{ reason: 4 }]);
-    cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
+    const returned = cluster.nodes[0]!;
+    let agreed = false;
+    cluster.loses = (_from, to, bytes) => {
+      agreed ||= asksReady(bytes);
+      return agreed && to === returned.index;
+    };
     allow(...cluster.nodes);
-    expect(
-      cluster.until(
-        () => levelsOf(cluster) === `${marked} ${marked} ${marked}` && cluster.primary !== null,
-      ),
-    ).toBe(true);
-    cluster.primary!.receive(request, fromReplica);
+    expect(cluster.until(() => agreed)).toBe(true);
+    runLastRelease(returned);
+    returned.restart();
     cluster.loses = () => false;
-    cluster.askAgain();
-    expect(cluster.evictions).toEqual([]);
-  });
-
-  test("rises only as far as its most cautious member allows, and further later", () => {
-    const cluster = postponed();
-    const [cautious, ...others] = cluster.nodes as [Node, Node, Node];
-    allow(...others);
-    cautious.levels = { supported: 2 };
-    cautious.restart();
-    expectRaised(cluster, 2);
-    allow(cautious);
-    expectRaised(cluster);
-    cautious.stop();
-    cautious.levels = { supported: 2 };
-    cautious.mayEnd = true;
-    cautious.start();
-    pass(cluster, 1);
-    expect(cautious.ended).toBe(
-      `The data file has format version ${latest}, this program reads 1 to 2.`,
-    );
-  });
-
-  test("whose files were formatted for level 1 rises only on request", () => {
-    const cluster = new Cluster(3, { format: { levelMax: 1 } });
+    for (let turn = 0; turn < 3 && cluster.primary !== returned; turn += 1) {
+      cluster.askTimes(3);
+      cluster.primary!.restart();
+      cluster.askTimes(3);
+    }
     pass(cluster, 3);
-    expect(levelsOf(cluster)).toBe("1/1 1/1 1/1");
-    allow(...cluster.nodes);
+    expect(cluster.primary).toBe(returned);
+    expect(cluster.level([0, 1, 2])).toBe(true);
+    expect(cluster.nodes.some((node) => journalsLevelAbove(served, node))).toBe(false);
+    allow(returned);
     expectRaised(cluster);
   });
+
+  test.each([3, served])(
+    "whose files remember level %i stays at 8 until it is asked",
+    (levelMax) => {
+      const cluster = new Cluster(3, { format: { levelMax }, ...heldAt(levelMax) });
+      cluster.askTimes(2);
+      upgrade(...cluster.nodes);
+      cluster.ask();
+      pass(cluster, 3);
+      expect(levelsOf(cluster)).toBe(`${held} ${held} ${held}`);
+      allow(...cluster.nodes);
+      expectRaised(cluster);
+    },
+  );
 
   test("does not add up members that allowed the raise at different times", () => {
     const setUp = (node: Node): void => {
-      if (node.index === 2) node.levels = { max: 1 };
+      if (node.index === 2) node.levels = { max: served };
     };
     const cluster = new Cluster(3, { setUp });
     const [leaving, primary, other] = cluster.nodes as [Node, Node, Node];
     pass(cluster, 2);
     expect(cluster.primary).toBe(primary);
     expect(primary.replica.levels.reportOf(leaving.index)?.max).toBe(latest);
-    leaving.levels = { supported: 1 };
+    leaving.levels = { supported: served };
     leaving.restart();
     allow(other);
     pass(cluster, 5);
-    expect(levelsOf(cluster)).toBe("1/1 1/1 1/1");
+    expect(levelsOf(cluster)).toBe(`${held} ${held} ${held}`);
   });
 
   test("does not count an answer from before a lost connection, or to an earlier question", () => {
@@ -183,7 +196,7 @@ describe("a cluster", () => {
     cluster.loses = (_from, to, bytes) => to === 3 && asksReady(bytes);
     cluster.askTimes(2);
     pass(cluster, 3);
-    expect(levelsOf(cluster)).toBe(`${marked} ${marked} ${marked} 1/1`);
+    expect(levelsOf(cluster)).toBe(`${marked} ${marked} ${marked} ${held}`);
     cluster.loses = () => false;
     expectRaised(cluster);
   });
@@ -194,36 +207,40 @@ describe("a cluster", () => {
     expect(cluster.until(() => cluster.primary?.replica.headLevel === latest)).toBe(true);
     const former = cluster.primary!;
     former.stop();
-    expect(journalsLaterLevel(former)).toBe(true);
+    expect(journalsLevelAbove(served, former)).toBe(true);
     cluster.loses = () => false;
     cluster.askTimes(3);
-    former.levels = { max: 1 };
+    former.levels = { max: served };
     former.start();
     expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
     expect(levelsOf(cluster)).toBe(`${marked} ${marked} ${marked}`);
-    expect(former.replica.headLevel).toBe(1);
+    expect(former.replica.headLevel).toBe(served);
     allow(former);
     expectRaised(cluster);
   });
 
   test("commits an upgrade that a new primary inherits, and logs no second one", () => {
     const cluster = new Cluster(3);
-    cluster.lost.add(Command.prepareOk);
+    cluster.loses = (_from, _to, bytes) => {
+      if (isUpgrade(bytes)) cluster.lost.add(Command.prepareOk);
+      return false;
+    };
     expect(cluster.until(() => cluster.primary?.replica.headLevel === latest)).toBe(true);
     cluster.primary!.restart();
     expect(cluster.until(() => cluster.primary?.replica.view === 2)).toBe(true);
     pass(cluster, 2);
+    cluster.loses = () => false;
     cluster.lost.clear();
     pass(cluster, 3);
     expect(levelsOf(cluster)).toBe(`${raised} ${raised} ${raised}`);
-    expect(cluster.primary!.replica.op).toBe(2);
+    expect(cluster.primary!.replica.op).toBe(3);
   });
 
   test("keeps its level when all members restart with a lower maximum", () => {
     const cluster = new Cluster(3);
     expectRaised(cluster);
     for (const node of cluster.nodes) {
-      node.levels = { max: 1 };
+      node.levels = { max: served };
       node.restart();
     }
     expectRaised(cluster);
@@ -246,7 +263,7 @@ describe("a cluster", () => {
     };
     pass(cluster, 4);
     expect(cluster.primary).toBe(next);
-    expect([...upgrades]).toEqual([4]);
+    expect([...upgrades]).toEqual([5]);
   });
 
   test("changes the budget when its primary was given another one, and not back", () => {
@@ -273,7 +290,7 @@ describe("a cluster", () => {
   });
 });
 
-describe("a version 1 file in a raised cluster", () => {
+describe("a file of an earlier version in a raised cluster", () => {
   // Without `levels` messages, the file learns the level from the log.
   test.each([
     ["by log repair", 0, true],
@@ -288,7 +305,7 @@ describe("a version 1 file in a raised cluster", () => {
     for (const node of [replaced, cluster.nodes[3]!]) {
       node.stop();
       node.makeFile(node === replaced);
-      node.levels = { max: 1 };
+      node.levels = { max: served };
       node.start();
     }
     expectRaised(cluster);
@@ -297,34 +314,28 @@ describe("a version 1 file in a raised cluster", () => {
   });
 
   test("is made ready by the logs that it receives as a new primary", () => {
-    const setUp = (node: Node): void => {
-      if (node.index === 2) node.levels = { max: 1 };
-    };
-    const cluster = new Cluster(3, { setUp });
-    const [, primary, next] = cluster.nodes as [Node, Node, Node];
+    const cluster = new Cluster(3, heldAt(7));
+    const [other, primary, next] = cluster.nodes as [Node, Node, Node];
     cluster.ask();
-    next.stop();
-    const earlier = next.io.afterKill(1);
-    allow(next);
-    expect(cluster.until(() => levelsOf(cluster) === `${raised} ${raised} ${raised}`)).toBe(true);
-    primary.stop();
-    next.stop();
-    next.io = earlier;
+    for (const node of cluster.nodes) node.stop();
+    upgrade(other, primary);
+    cluster.askTimes(2);
+    cluster.primary!.stop();
     cluster.lost.add(Command.levels).add(Command.view);
-    next.start();
+    upgrade(next);
     expect(cluster.until(() => cluster.primary === next)).toBe(true);
-    expect(levelsOf(cluster)).toBe(`${raised} ${raised}`);
+    expect(levelsOf(cluster)).toBe(`${held} ${held}`);
   });
 
-  test.each([3, 14])("is restored from a copy with %i ops", (ops) => {
+  test.each([4, 14])("is restored from a copy with %i ops", (ops) => {
     const cluster = new Cluster(3);
     pass(cluster, 1);
-    cluster.askTimes(ops - 2);
+    cluster.askTimes(ops - 3);
     for (const node of cluster.nodes) node.stop();
     const source = cluster.nodes[1]!.io;
     for (const node of cluster.nodes) {
       expect(restore(node, source).op).toBe(ops);
-      node.levels = { max: 1 };
+      node.levels = { max: served };
       node.start();
       expect(node.replica.superblock.fileVersion).toBe(latest);
     }
@@ -411,36 +422,33 @@ describe("a level that the release does not support", () => {
     const node = followerOf(cluster);
     node.stop();
     const { writes } = node.io;
-    node.levels = { supported: 1 };
+    node.levels = { supported: served };
     node.mayEnd = true;
     node.start();
     pass(cluster, 1);
-    expect(node.ended).toBe(`The data file has format version ${latest}, this program reads 1.`);
+    expect(node.ended).toBe(refusal);
     expect(node.io.writes).toBe(writes);
   });
 });
 
 describe("a single server", () => {
   test.each([
-    ["formatted by this release", undefined, undefined, raised],
-    ["formatted by this release and postponed", undefined, 1, "1/1"],
-    ["formatted for level 1", 1, undefined, "1/1"],
-    ["formatted by the first release", 0, undefined, "1/1"],
-    ["asked for level 2", 0, 2, "2/2"],
-    ["formatted for level 2", 2, undefined, "2/2"],
-    ["asked for level 3", 2, 3, "3/3"],
-    ["asked for a level beyond the release", 1, unknown, raised],
+    ["rises to the latest level", undefined, undefined, raised],
+    ["stays where its start holds it", undefined, served, held],
+    ["stays where its file holds it", served, undefined, held],
+    ["rises if its start allows more than its file", served, latest, raised],
+    ["rises no further than its release", served, unknown, raised],
   ])("%s", (_, levelMax, max, expected) => {
     const cluster = new Cluster(1, { format: { levelMax }, levels: { max } });
     cluster.ask();
     expect(levelsOf(cluster)).toBe(expected);
     // The upgrade and the pulse that it makes due precede the first request, whose op is its session.
-    expect(cluster.client.session).toBe(expected === "1/1" ? 1 : 3);
+    expect(cluster.client.session).toBe(3);
     expect(cluster.nodes[0]!.notes).toEqual([]);
   });
 
-  test("stays raised without being asked again, and inspect shows the level before a checkpoint has it", () => {
-    const cluster = postponed(1, { format: { levelMax: 0 } });
+  test("stays raised although its file remembers less, and inspect shows the level before a checkpoint has it", () => {
+    const cluster = postponed(1, { format: { levelMax: served } });
     const node = cluster.nodes[0]!;
     allow(node);
     cluster.ask();
@@ -452,7 +460,7 @@ describe("a single server", () => {
       },
     };
     const current = inspectSuperblock(reader).current!;
-    expect(current).toMatchObject({ fileVersion: latest, levelMax: 0, checkpointLevel: 1 });
+    expect(current).toMatchObject({ fileVersion: latest, levelMax: served, checkpointLevel: 1 });
     expect(inspectJournal(reader, new DataFileLayout(node.format), current).level).toBe(latest);
     node.levels = {};
     node.start();
@@ -486,7 +494,8 @@ describe("a single server", () => {
   test.each([false, true])(
     "raises a superblock that is older than its journal; restored: %s",
     (restores) => {
-      const cluster = postponed(1);
+      const cluster = new Cluster(1, heldAt(1));
+      cluster.askTimes(2);
       const node = cluster.nodes[0]!;
       const superblocks = node.io.peek(0, new DataFileLayout(node.format).headerRingAt);
       allow(node);
@@ -499,7 +508,7 @@ describe("a single server", () => {
         expect(node.io.peek(0, 4096)[versionAt], "before it starts").toBe(latest);
         newClient(cluster);
       }
-      node.levels = { max: 1 };
+      node.levels = { max: served };
       node.start();
       expectRaised(cluster);
     },

@@ -23,7 +23,7 @@ import {
 import { TestClient } from "../replica/test-client.ts";
 import { primaryBugs } from "../simulator/canaries/expiry.ts";
 import { Cluster, fromClient } from "./cluster.ts";
-import { commandOf, otherClient, reach, wait } from "./schedules.ts";
+import { commandOf, isRaised, otherClient, reach, wait } from "./schedules.ts";
 
 const { change, post, read } = BookOperation;
 const weekend = 2n * 86_400n * second;
@@ -42,13 +42,10 @@ class Shop extends Cluster {
   /** Replies that had no result. */
   skipped = 0;
 
-  constructor(
-    replicaCount: number,
-    readonly levelMax = 7,
-  ) {
-    super(replicaCount, { grouping: true, levels: { max: levelMax } });
+  constructor(replicaCount: number) {
+    super(replicaCount, { grouping: true });
     this.askTimes(2);
-    reach(this, () => this.primary!.replica.readsSkipLog);
+    reach(this, () => isRaised(this));
     const asset = { type: "asset" };
     this.call(change, chartItem(1, { a: asset, b: asset, till: { ...asset, min: "0" } }));
     this.book(entryItem("sale", [{ debit: "0 till", credit: "0 b", amount: 1n }]));
@@ -72,7 +69,7 @@ class Shop extends Cluster {
     if (result !== undefined) return result;
     // Once the primary knows that holds are left, it lets the entry wait.
     this.skipped += 1;
-    expect(this.skipped).toBeLessThanOrEqual(this.levelMax < 7 ? 0 : 1);
+    expect(this.skipped).toBeLessThanOrEqual(1);
     return this.call(operation, item, client);
   }
 
@@ -128,14 +125,12 @@ const paysOut = (rows: number) => (shop: Shop, client?: TestClient) => {
 const holdsNothing = (shop: Shop, client?: TestClient) => shop.heldCount(client) === 0;
 
 describe.each([
-  [6, "a write", paysOut(rowsMax)],
-  [6, "a read", holdsNothing],
-  [7, "a small write", paysOut(20)],
-  [7, "a large write", paysOut(rowsMax)],
-  [7, "a read", holdsNothing],
-] as const)("at level %i, %s finds the till free", (level, _, isFree) => {
+  ["a small write", paysOut(20)],
+  ["a large write", paysOut(rowsMax)],
+  ["a read", holdsNothing],
+] as const)("%s finds the till free", (_, isFree) => {
   test.each([1, 3])("after %i replicas have slept through many deadlines", (replicaCount) => {
-    const shop = new Shop(replicaCount, level);
+    const shop = new Shop(replicaCount);
     shop.holdMuch();
     expect(isFree(shop)).toBe(false);
     // A cluster then has to agree on the time again.
@@ -144,7 +139,7 @@ describe.each([
   });
 
   test("at a new primary that has not executed the hold yet", () => {
-    const shop = new Shop(3, level);
+    const shop = new Shop(3);
     const client = shop.join();
     shop.lost.add(Command.prepareOk);
     shop.give(shop.client, post, reserve(1));
@@ -161,7 +156,7 @@ describe.each([
   });
 
   test("without waiting for the holds that keep falling due after it", () => {
-    const shop = new Shop(3, level);
+    const shop = new Shop(3);
     const deadline = shop.time.now + 5n * second;
     shop.book(reserve(5));
     for (let cart = 0; cart < 40; cart += 1)
@@ -180,53 +175,47 @@ describe.each([
   });
 });
 
-test.each([6, 7])(
-  "at level %i, a write that arrives among dense deadlines needs no pulse for every few of them",
-  (level) => {
-    const shop = new Shop(3, level);
-    // The extensions are 2 µs apart, and so are their deadlines.
-    const extension = { hold: true, seconds: 5, settles: true };
-    for (const make of [
-      (cart: number) => entryItem(`cart ${cart}`, [one], { hold: true, seconds: 60 }),
-      (cart: number) => entryItem(`longer ${cart}`, [], { ...extension, link: `cart ${cart}` }),
-    ]) {
-      shop.give(shop.client, post, ...times(100, make));
-      reach(shop, () => shop.client.inFlight === null);
-      expect(decodeResults(shop.lastReply!.body)!.at(99)!.status).toBe("ok");
-    }
-    const booked = Buffer.from(shop.lastReply!.bytes).readBigUInt64LE(replyHeader.at.timestamp);
-    const lastDeadline = booked + 5n * second;
-    reach(shop, () => shop.time.now > lastDeadline - second / 20n);
-    // The request is judged in the next tick.
-    shop.time.now = lastDeadline - 180_000n - second / 100n;
-    shop.loses = (_from, _to, bytes) => {
-      if (commandOf(bytes) === Command.prepare) shop.time.now += second / 1000n;
-      return false;
-    };
-    const { replica } = shop.primary!;
-    const { op } = replica;
-    shop.book(payout);
-    expect(replica.op - op).toBeLessThan(5);
-    expect(shop.skipped).toBe(0);
-  },
-);
+test("a write that arrives among dense deadlines needs no pulse for every few of them", () => {
+  const shop = new Shop(3);
+  // The extensions are 2 µs apart, and so are their deadlines.
+  const extension = { hold: true, seconds: 5, settles: true };
+  for (const make of [
+    (cart: number) => entryItem(`cart ${cart}`, [one], { hold: true, seconds: 60 }),
+    (cart: number) => entryItem(`longer ${cart}`, [], { ...extension, link: `cart ${cart}` }),
+  ]) {
+    shop.give(shop.client, post, ...times(100, make));
+    reach(shop, () => shop.client.inFlight === null);
+    expect(decodeResults(shop.lastReply!.body)!.at(99)!.status).toBe("ok");
+  }
+  const booked = Buffer.from(shop.lastReply!.bytes).readBigUInt64LE(replyHeader.at.timestamp);
+  const lastDeadline = booked + 5n * second;
+  reach(shop, () => shop.time.now > lastDeadline - second / 20n);
+  // The request is judged in the next tick.
+  shop.time.now = lastDeadline - 180_000n - second / 100n;
+  shop.loses = (_from, _to, bytes) => {
+    if (commandOf(bytes) === Command.prepare) shop.time.now += second / 1000n;
+    return false;
+  };
+  const { replica } = shop.primary!;
+  const { op } = replica;
+  shop.book(payout);
+  expect(replica.op - op).toBeLessThan(5);
+  expect(shop.skipped).toBe(0);
+});
 
-test.each([6, 7])(
-  "at level %i, a write that meets overdue holds on a full disk waits for room, and blocks no new session",
-  (level) => {
-    const shop = new Shop(1, level);
-    shop.book(reserve(60));
-    const { pulses } = shop.primary!.replica;
-    shop.time.now += weekend;
-    shop.give(shop.client, post, payout);
-    pulses.paused = true;
-    expect(shop.heldCount(shop.join())).toBe(1);
-    expect(shop.client.inFlight).not.toBeNull();
-    pulses.paused = false;
-    shop.askAgain();
-    expect(decodeResults(shop.lastReply!.body)![0]!.status).toBe("ok");
-  },
-);
+test("a write that meets overdue holds on a full disk waits for room, and blocks no new session", () => {
+  const shop = new Shop(1);
+  shop.book(reserve(60));
+  const { pulses } = shop.primary!.replica;
+  shop.time.now += weekend;
+  shop.give(shop.client, post, payout);
+  pulses.paused = true;
+  expect(shop.heldCount(shop.join())).toBe(1);
+  expect(shop.client.inFlight).not.toBeNull();
+  pulses.paused = false;
+  shop.askAgain();
+  expect(decodeResults(shop.lastReply!.body)![0]!.status).toBe("ok");
+});
 
 test("a write finds the till free behind as many released holds as a step lists", () => {
   const shop = new Shop(1);
@@ -383,17 +372,4 @@ test("no hold falls due within the op that makes it", () => {
   const shortestLink = Uint32Array.of(Kind.entry, 1, linkFlags);
   const spanMax = (messageSizeMax / shortestLink.byteLength) * itemSpan(shortestLink, 0);
   expect(spanMax).toBeLessThan(Number(second));
-});
-
-test("a write that waits at the gate of level 6 is booked after the raise", () => {
-  const shop = new Shop(1, 6);
-  shop.holdMuch();
-  const { replica } = shop.primary!;
-  replica.levels.guard.prepareFor(7);
-  wait(shop, 0.1);
-  shop.time.now += weekend;
-  shop.opsFor(shop.client, post, payout);
-  Object.assign(replica.levels, { max: 7 });
-  expect(shop.results()).toMatchObject([{ status: "ok" }]);
-  expect(replica.levels.level).toBe(7);
 });

@@ -55,7 +55,6 @@ class Watched {
       onVoteless: (replica) => this.voteless.push(replica),
       onReplaced: () => {},
       onVetted: () => {},
-      dropsStarts: () => false,
       refuse: (cause) => this.fatal.push(refusalText(cause)),
       counters: new Counters().replica,
       alarm: (text) => this.said.push(text),

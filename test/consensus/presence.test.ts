@@ -6,6 +6,7 @@ import { Operation } from "../../src/protocol/operations.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, type ClusterOptions, fromClient, type Node } from "./cluster.ts";
+import { isRaised, reach } from "./schedules.ts";
 
 /** A cluster with six sessions. */
 class Fleet extends Cluster {
@@ -17,8 +18,7 @@ class Fleet extends Cluster {
       options.setUp?.(node);
     };
     super(replicaCount, { ...options, setUp });
-    const level = options.levels?.max ?? 7;
-    expect(this.until(() => (this.primary?.replica.levels.level ?? 0) >= level)).toBe(true);
+    reach(this, () => isRaised(this));
     this.pass(returnTicks);
   }
 
@@ -65,13 +65,8 @@ class Fleet extends Cluster {
   }
 }
 
-test.each([
-  { level: 3, survives: false },
-  { level: 4, survives: true },
-  { level: 6, survives: true },
-  { level: 7, survives: true },
-])("at level $level, a quiet client survives short jobs: $survives", ({ level, survives }) => {
-  const fleet = new Fleet(3, { levels: { max: level } });
+test("a quiet client survives short jobs", () => {
+  const fleet = new Fleet(3);
   let hasReports = false;
   fleet.loses = (_from, _to, bytes) => {
     hasReports ||= bytes[frame.at.command] === Command.fitness && bytes.length > 256;
@@ -79,7 +74,7 @@ test.each([
   };
   const service = fleet.join();
   fleet.runJobs();
-  expect([fleet.has(service), hasReports]).toEqual([survives, level === 7]);
+  expect([fleet.has(service), hasReports]).toEqual([true, true]);
 });
 
 test.each([0, 2])(
@@ -130,7 +125,6 @@ test.each([undefined, 3])(
   "after a start, clients may return before others take their place (limit %s)",
   (sessionsMax) => {
     const fleet = new Fleet(1, {
-      levels: { max: 7 },
       setUp: (node) => Object.assign(node, { sessionsMax }),
     });
     const [node, service] = [fleet.primary!, fleet.join()];
@@ -175,7 +169,7 @@ test("a half-open connection counts until it ends, and a client that has just lo
 });
 
 test("after a start, the idlest client is not the first to go, even if it has not named itself", () => {
-  const fleet = new Fleet(1, { levels: { max: 7 }, format: { clientsMax: 8 } });
+  const fleet = new Fleet(1, { format: { clientsMax: 8 } });
   const service = fleet.join();
   fleet.runJobs();
   fleet.close(service);

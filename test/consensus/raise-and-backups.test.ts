@@ -1,6 +1,6 @@
 /** The automatic raise waits for a backup that could not read the new level, and only while that backup is there. */
 import { expect, test } from "vitest";
-import { levelLatest } from "../../src/core/format-level.ts";
+import { levelLatest, levelServed } from "../../src/core/format-level.ts";
 import {
   BackupLevels,
   goneTicks,
@@ -11,7 +11,7 @@ import { allow, expectRaised, levelsOf } from "./raising.ts";
 import { reach, said, wait } from "./schedules.ts";
 
 const latest = levelLatest.number;
-const before = latest - 2;
+const before = levelServed.number;
 
 /** A cluster with a standby, whose members have just been restarted without `--level-max`. */
 function upgraded() {
@@ -38,14 +38,14 @@ function upgraded() {
 }
 
 test.each(["the primary", "a follower", "a standby"])(
-  "a backup that states no level holds the raise at %s, until it has gone",
+  "a backup of 0.6.0 holds the raise at %s, until it has gone",
   (where) => {
     const { cluster, asking, expectLevel } = upgraded();
     wait(cluster, returnTicks / 100 - 0.5);
     const primary = cluster.primary!;
     const index =
       { "the primary": primary.index, "a follower": (primary.index + 1) % 3 }[where] ?? 3;
-    asking.set(cluster.nodes[index]!, 0);
+    asking.set(cluster.nodes[index]!, before);
     wait(cluster, 8);
     expect(primary.replica.levels.waitingRaise).toEqual({
       level: latest,
@@ -65,7 +65,7 @@ test("the raise also waits while the backup reconnects to its only member, and t
   const { cluster, asking, restart, expectLevel } = upgraded();
   reach(cluster, () => cluster.primary !== null);
   const first = cluster.primary!;
-  asking.set(first, 0);
+  asking.set(first, before);
   wait(cluster, 5);
   asking.clear();
   first.stop();
@@ -75,7 +75,7 @@ test("the raise also waits while the backup reconnects to its only member, and t
   expect(cluster.primary!.replica.levels.waitingRaise?.waitsFor).toEqual([
     { replica: first.index, cause: "just_started" },
   ]);
-  asking.set(first, 0);
+  asking.set(first, before);
   wait(cluster, 5);
   expectLevel(before);
 });
@@ -88,10 +88,16 @@ test("the level rises as far as a backup states that it reads", () => {
   expectRaised(cluster);
 });
 
+test("no raise waits for a backup before 0.6.0, which states no level", () => {
+  const { cluster, asking } = upgraded();
+  asking.set(cluster.nodes[1]!, 0);
+  expectRaised(cluster);
+});
+
 test("a backup that comes too late is named once, and counts until it has gone", () => {
   const warnings: string[] = [];
   const backups = new BackupLevels((text) => warnings.push(text));
-  backups.onQuestion(0, 7);
+  backups.onQuestion(8, 7);
   backups.onQuestion(8, 8);
   expect([backups.hasLateOne, warnings]).toEqual([false, []]);
   for (let asked = 0; asked < 2; asked += 1) backups.onQuestion(8, 9);

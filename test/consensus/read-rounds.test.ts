@@ -315,8 +315,8 @@ test("a primary that is elected again does not continue the round of its earlier
 });
 
 /** Two reads at one member, two ticks apart. No answer has arrived anywhere. */
-function withTwoReads(role: string, options: ClusterOptions = {}) {
-  const world = new World(3, 1, options);
+function withTwoReads(role: string) {
+  const world = new World(3, 1);
   const { leader, readers } = world;
   const member = { follower: world.follower(), standby: world.nodes[3] }[role] ?? leader;
   world.delays = ({ isAnswer }) => isAnswer;
@@ -344,12 +344,6 @@ test.each(["primary", ...roles])("at a %s, a later answer makes up for a lost on
   world.deliver([confirmations[1]!]);
   world.deliver(world.answersTo(member).slice(-1));
   expect(answered()).toEqual([true, true]);
-});
-
-test("while the primary may run 0.4.0, a follower asks one question at a time", () => {
-  const { world, member } = withTwoReads("follower", { levels: { max: 6 } });
-  expect(world.questionsOf(member)).toHaveLength(1);
-  world.expectWaitsUntilHealed(world.readers[1]);
 });
 
 test.each(["primary", "follower"])("a read at a %s waits while all rounds are open", (role) => {

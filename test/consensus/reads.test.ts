@@ -152,25 +152,6 @@ test("a primary that gets no confirmations gives up, and the read is answered", 
   expect(old.notes.join("\n")).toContain("no quorum confirms its view for reads");
 });
 
-test("a read that was queued before the raise is answered only from the log", () => {
-  let holdsBack = true;
-  const world = new World({ levels: { max: 3 } });
-  const reader = world.join();
-  const { primary, levels } = world.primary!.replica;
-  const flush = primary.flush.bind(primary);
-  primary.flush = () => (holdsBack ? undefined : flush());
-  reader.readsHere = true;
-  expect(world.read(reader, world.primary!)).toBe(false);
-  for (const { replica } of world.nodes) Object.assign(replica.levels, { max: 4 });
-  expect(world.until(() => levels.level === 4)).toBe(true);
-  world.member(1).receive(reader.inFlight!, fromClient);
-  expect(world.answers(reader)).toBe(false);
-  holdsBack = false;
-  expect(world.answers(reader)).toBe(true);
-  world.primary!.receive(write(reader), fromClient);
-  expect(world.answers(reader)).toBe(true);
-});
-
 test.each([
   { at: 0, failover: false },
   { at: 2, failover: false },

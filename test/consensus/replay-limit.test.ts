@@ -5,6 +5,7 @@ import { Operation } from "../../src/protocol/operations.ts";
 import { emptyRequest } from "../books/empty-request.ts";
 import { encodeBundle } from "../reference/books/bundles.ts";
 import { type Cluster, fromClient } from "./cluster.ts";
+import { heldAt, upgrade } from "./raising.ts";
 import { acknowledged, begin, expectKept, otherClient, reach, wait } from "./schedules.ts";
 import { slowDisk } from "./sick.ts";
 
@@ -42,9 +43,11 @@ test("from the limit on, every replica gets a checkpoint that covers all request
   expect(checkpoints(cluster)).toEqual([interval, interval, interval]);
 });
 
-test("queries are no work", () => {
-  const [cluster] = begin(3, { format, replayBytesMax, levels: { max: 3 } });
+test("the queries in an old log are no work", () => {
+  const [cluster] = begin(3, { format, replayBytesMax, ...heldAt(3) });
   for (let count = 0; count < 40; count += 1) cluster.lookUp();
+  upgrade(...cluster.nodes);
+  cluster.ask();
   wait(cluster, 1);
   expect(cluster.primary!.replica.op).toBeGreaterThan(40);
   expect(checkpoints(cluster)).toEqual([0, 0, 0]);

@@ -13,6 +13,7 @@ import { openSuperblock } from "../wal/harness.ts";
 import { type MemoryFileIo, memoryBuffer } from "../wal/memory-file-io.ts";
 import { Cluster, type Node } from "./cluster.ts";
 import { copyOf, newClient, restore } from "./copies.ts";
+import { heldAt } from "./raising.ts";
 
 /** Every file is lost; all are made of this one, and a client that is new goes on. */
 function restoreAll(cluster: Cluster, source: MemoryFileIo): AdoptedLog {
@@ -131,8 +132,8 @@ test.each([1, 3])("a log that is damaged ends before the damage, with %i", (repl
   expectServing(cluster, log.op);
 });
 
-/** Their files stay usable for early 0.1.0, so a restore gives them no history and no new view. */
-const atFirstLevel = { levels: { max: 1 } };
+/** A restore gives files of the first version no history and no new view. */
+const atFirstLevel = heldAt(1);
 
 test("no view begins that is older than the checkpoint", () => {
   const cluster = new Cluster(3, atFirstLevel);

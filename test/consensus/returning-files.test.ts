@@ -1,6 +1,5 @@
 /** Machines come back with replaced, copied or outdated files. Peers refuse those, and never a correct one. */
 import { describe, expect, test } from "vitest";
-import { levelOfSides } from "../../src/core/format-level.ts";
 import { writePromotion } from "../../src/tools/restore/promote.ts";
 import { Refusal, refusalText } from "../../src/wal/refusal.ts";
 import { Command, frame } from "../../src/wire/header.ts";
@@ -20,15 +19,11 @@ import {
   wait,
   work,
 } from "./machines.ts";
+import { heldAt, upgrade } from "./raising.ts";
 
-const belowLevel8 = { levels: { max: levelOfSides.number } };
-
-describe.each([
-  ["at the latest level", {}],
-  ["below level 8", belowLevel8],
-])("a rebuild %s", (_, options) => {
+describe("a rebuild", () => {
   test.each(["paused", "rebooted"])("that was abandoned is refused when it returns %s", (how) => {
-    const [cluster, primary, lost, other] = served(3, options);
+    const [cluster, primary, lost, other] = served();
     lost.stop();
     cluster.loses = (_from, to, bytes) =>
       to === lost.index && bytes[frame.at.command] === Command.prepare;
@@ -51,7 +46,7 @@ describe.each([
   });
 
   test("that never began does not displace a later one which is in use", () => {
-    const [cluster, , lost] = served(3, options);
+    const [cluster, , lost] = served();
     lost.stop();
     const unused = recovered(cluster, lost, 100);
     const successor = connect(cluster, recovered(cluster, lost, 200));
@@ -62,7 +57,7 @@ describe.each([
   });
 
   test("that has advanced its time needs a new answer from every peer", () => {
-    const [cluster, primary, lost, other] = served(3, options);
+    const [cluster, primary, lost, other] = served();
     lost.stop();
     cluster.cutBetween(lost.index, primary.index);
     const paused = connect(cluster, recovered(cluster, lost, 100));
@@ -79,7 +74,7 @@ describe.each([
   });
 
   test("refuses the file that it has replaced for good, if that boots and reaches both peers", () => {
-    const [cluster, , old] = served(3, options);
+    const [cluster, , old] = served();
     old.stop();
     const replacement = connect(cluster, recovered(cluster, old, 100));
     expect(cluster.until(() => isRebuilt(replacement))).toBe(true);
@@ -88,7 +83,7 @@ describe.each([
   });
 
   test("stops the file that it has replaced, even if that reaches only one peer", () => {
-    const [cluster, , old, other] = served(3, options);
+    const [cluster, , old, other] = served();
     const replacement = connect(cluster, recovered(cluster, old, 100));
     expect(cluster.until(() => isRebuilt(replacement))).toBe(true);
     cluster.cutBetween(old.index, other.index);
@@ -247,15 +242,12 @@ describe("an old copy", () => {
   });
 
   test("from before the raise to level 8 is refused", () => {
-    const [cluster, , copied] = served(3, belowLevel8);
+    const [cluster, , copied] = served(3, heldAt(7));
     const snapshot = machineWith(cluster, copied, copyOf(copied.io));
-    for (const node of cluster.nodes) {
-      node.levels = undefined;
-      node.restart();
-    }
+    upgrade(...cluster.nodes);
     work(cluster, 3);
     copied.stop();
-    snapshot.levels = undefined;
+    snapshot.levels = {};
     expectRefused(cluster, connect(cluster, snapshot), Refusal.oldCopy);
   });
 
@@ -363,12 +355,12 @@ test("an idle cluster writes no marks", () => {
 });
 
 test.each([
-  ["is shorter", 0, {}],
-  ["has other ops in their place", 4, {}],
-  ["has gone on for a while", 16, belowLevel8],
-  ["has gone on beyond the journal", 150, {}],
-])("a replica keeps its committed ops and stops, if the new log %s", (_, laterOps, options) => {
-  const [cluster, primary, copied, ignorant] = served(3, options);
+  ["is shorter", 0],
+  ["has other ops in their place", 4],
+  ["has gone on for a while", 16],
+  ["has gone on beyond the journal", 150],
+])("a replica keeps its committed ops and stops, if the new log %s", (_, laterOps) => {
+  const [cluster, primary, copied, ignorant] = served();
   const snapshot = machineWith(cluster, copied, copyOf(copied.io));
   ignorant.stop();
   cluster.askTimes(4);

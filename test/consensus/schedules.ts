@@ -27,6 +27,11 @@ export function reach(cluster: Cluster, done: () => boolean, seconds = 30): void
   expect(cluster.until(done, seconds), String(done)).toBe(true);
 }
 
+/** The primary has executed the last raise that it allows. */
+export function isRaised({ primary }: Cluster): boolean {
+  return primary !== null && primary.replica.levels.level >= primary.replica.levels.max;
+}
+
 /** A working cluster, and its replicas in the order in which they will lead. */
 export function begin(replicaCount = 3, options: ClusterOptions = {}): [Cluster, Node, Node, Node] {
   const cluster = new Cluster(replicaCount, options);

@@ -4,19 +4,20 @@ import { expect, test } from "vitest";
 import { resealHeader } from "../../src/wire/build.ts";
 import { requestHeader } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { Cluster, fromClient, type Node } from "./cluster.ts";
+import { Cluster, type ClusterOptions, fromClient, type Node } from "./cluster.ts";
+import { heldAt, upgrade } from "./raising.ts";
+import { isRaised, reach } from "./schedules.ts";
 
 const limits = [2, 1, 3];
 const idOf = (owner: number, client: number) => Uint32Array.of(client, 0, 7, owner);
 
-function start(level: number): Cluster {
-  const cluster = new Cluster(3, {
-    levels: { max: level },
-    setUp: (node) => {
-      node.sessionsMax = limits[node.index];
-    },
-  });
-  expect(cluster.until(() => cluster.primary?.replica.headLevel === level)).toBe(true);
+function start(options: ClusterOptions = {}): Cluster {
+  const setUp = (node: Node): void => {
+    options.setUp?.(node);
+    node.sessionsMax = limits[node.index];
+  };
+  const cluster = new Cluster(3, { ...options, setUp });
+  reach(cluster, () => isRaised(cluster));
   return cluster;
 }
 
@@ -39,7 +40,7 @@ function sessionsOf({ parts }: Node, owner: number): number[] {
 }
 
 test("every replica applies the limit of the primary that logged the register", () => {
-  const cluster = start(2);
+  const cluster = start();
   const first = cluster.primary!;
   expect(first.index).toBe(1);
   register(cluster, 1, [1]);
@@ -57,10 +58,11 @@ test("every replica applies the limit of the primary that logged the register", 
   }
 });
 
-test("level 1 logs no limit, because the first release would ignore it", () => {
-  const cluster = start(1);
+test("a log of level 1 holds no limit, and is replayed without one", () => {
+  const cluster = start(heldAt(1));
   register(cluster, 1, [1]);
   register(cluster, 2, [1, 2, 3, 4, 5, 6]);
+  upgrade(...cluster.nodes);
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
   for (const node of cluster.nodes) {
     expect([sessionsOf(node, 1), sessionsOf(node, 2)]).toEqual([[], [1, 2, 3, 4, 5, 6]]);

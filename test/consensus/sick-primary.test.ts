@@ -120,7 +120,7 @@ test("an idle primary that hears nobody is replaced too", () => {
   reach(cluster, () => next.replica.isNormalPrimary, 1.5);
 });
 
-test("a primary whose followers send no reports, like earlier releases, is not cut off", () => {
+test("a primary whose followers' reports get lost is not cut off", () => {
   const [cluster, primary] = begin();
   const views = viewsOf(cluster);
   cluster.lost.add(Command.fitness);
@@ -317,13 +317,6 @@ test("a hung primary gives way even to a replica that was slow a moment ago", ()
   slowDisk(cluster, next, 1e9);
   expect(writeFor(cluster, 2)).toBeLessThanOrEqual(2000);
   expect(cluster.primary!.index).toBe((next.index + 1) % 3);
-});
-
-test("a primary without room gives way to followers that send no reports, like earlier releases", () => {
-  const [cluster, primary] = begin();
-  cluster.lost.add(Command.fitness);
-  primary.replica.lacksRoom = true;
-  reach(cluster, () => cluster.primary !== null && cluster.primary !== primary, 2);
 });
 
 test("of four replicas, two with room are enough for a full primary to give way", () => {

@@ -6,7 +6,8 @@ import { Cluster } from "./cluster.ts";
 
 test("an op takes two messages per follower", () => {
   const cluster = new Cluster(3);
-  cluster.askTimes(3);
+  // The five ops end before the first checkpoint is durable, which followers would answer with another acknowledgement.
+  cluster.askTimes(2);
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
   const sent: number[] = [];
   const send = cluster.send.bind(cluster);

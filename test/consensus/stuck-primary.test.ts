@@ -58,7 +58,7 @@ test("a primary whose checkpoint holds up its commits blames its own storage", (
   const cluster = new Cluster(3, { format: { slotCount: 32, checkpointInterval: 6 } });
   cluster.askTimes(3);
   const primary = cluster.primary!;
-  // Without reports, as from earlier releases, it cannot hand over.
+  // Without reports, it cannot hand over.
   cluster.lost.add(Command.fitness);
   const { gridAt, options } = new DataFileLayout(primary.format);
   for (let block = 0; block < 200; block += 1)

@@ -20,7 +20,7 @@ import { ClientSession } from "../simulator/clients/session.ts";
 import { ClientWindow } from "../simulator/clients/window.ts";
 import { Cluster, type ClusterOptions, fromClient, fromReplica } from "./cluster.ts";
 import { copyOf, restore } from "./copies.ts";
-import { reach } from "./schedules.ts";
+import { isRaised, reach } from "./schedules.ts";
 
 const clientId = 77;
 const { createAccounts, lookupAccounts } = Operation;
@@ -41,7 +41,7 @@ class World extends Cluster {
   constructor(replicaCount = 3, options: ClusterOptions = {}) {
     super(replicaCount, { grouping: true, ...options });
     this.askTimes(2);
-    reach(this, () => this.primary!.replica.readsSkipLog);
+    reach(this, () => isRaised(this));
     this.session.hear(this.give([this.session.register()])[0]!);
   }
 
@@ -208,11 +208,6 @@ describe("writes", () => {
         world.primary!.receive(window.begin(createAccounts, body)!, fromClient),
       );
     expect(primary.counters.requests - before).toBe(pipelineRequestQueueMax / 2 + 1);
-  });
-
-  test("level 6 takes none", () => {
-    const world = new World(3, { levels: { max: 6 } });
-    expect(fates(world.give([world.write(), world.read()]))).toBe("- -");
   });
 });
 

@@ -1,5 +1,6 @@
 /** A replica that syncs or replaces a lost file still keeps what it has promised. */
 import { expect, test } from "vitest";
+import { levelServed } from "../../src/core/format-level.ts";
 import { Command } from "../../src/wire/header.ts";
 import { viewHeader } from "../../src/wire/replica-headers.ts";
 import { type Cluster, fromClient, fromReplica, type Node } from "./cluster.ts";
@@ -217,7 +218,8 @@ test("a stuck replica keeps its checkpoint while only the primary has a newer on
 test.each([0, 1])(
   "of two stuck replicas, one at a time gives up its checkpoint (number %i)",
   (number) => {
-    const [cluster, primary, one, two] = begin();
+    // The first op that is missed must lie below the next checkpoint, and a second raise would take its number.
+    const [cluster, primary, one, two] = begin(3, { levels: { max: levelServed.number } });
     askUntilCheckpoint(cluster, number - 1);
     wait(cluster, 0.5);
     const missed = primary.replica.op + 1;

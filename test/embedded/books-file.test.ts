@@ -159,7 +159,7 @@ test("options of the ledger apply, and are refused where they cannot", async () 
     code: "ERR_FILE_LOCKED",
     message: expect.stringContaining("pass that ledger to openBooks"),
   });
-  await expect(openBooks(ledger, { levelMax: 4 })).rejects.toThrow("levelMax is only for a path");
+  await expect(openBooks(ledger, { levelMax: 8 })).rejects.toThrow("levelMax is only for a path");
   await ledger.close();
 });
 

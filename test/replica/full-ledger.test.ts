@@ -10,13 +10,11 @@ import { Workload } from "./workload.ts";
 /** Rows that a primary may have accepted already. */
 const reserved = 73 * 8190;
 
-test.each([
-  { levelMax: 1, accountsMax: 2 ** 31 - 2, transfersMax: 2 ** 31 - 2 },
-  { levelMax: 2, accountsMax: 2 ** 36, transfersMax: 2 ** 40 },
-])("a full ledger at level $levelMax takes no rows, and answers everything else", (limits) => {
-  const { levelMax, accountsMax, transfersMax } = limits;
+const [accountsMax, transfersMax] = [2 ** 36, 2 ** 40];
+
+test("a full ledger takes no rows, and answers everything else", () => {
   const nearlyFull = accountsMax - reserved;
-  const harness = new Harness(formatAnew({ ...tinyFormat, levelMax }), new Log(), new TestTime());
+  const harness = new Harness(formatAnew(tinyFormat), new Log(), new TestTime());
   expect(harness.open()).toBe(true);
   const client = new TestClient(1);
   const replyTo = (request: Uint8Array) => {

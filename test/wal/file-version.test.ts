@@ -1,26 +1,24 @@
 /** Raising the version in the superblock: crashes, bad copies, earlier and later releases. */
 
-import { afterAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import { superblockCopySize, superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealSuperblock, superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { loadRelease } from "../releases/in-process.ts";
-import { cleanUp } from "../support/processes/server.ts";
+import { lastRelease } from "../releases/modules.ts";
 import { failOnFatal, formatted, openSuperblock, smallFormat } from "./harness.ts";
 import { Crash, type MemoryFileIo } from "./memory-file-io.ts";
 
-afterAll(cleanUp);
-
 const latest = levelLatest.number;
-const first = loadRelease("feb387d");
+const last = loadRelease(lastRelease);
 const image = formatted();
 const noHeaders = new Uint32Array(0);
-const refusal = "The data file has format version 2, this program reads 1.";
+const refusal = `The data file has format version ${latest}, this program reads 1 to 8.`;
 
-function openFirst(io: MemoryFileIo): ReturnType<typeof openSuperblock> {
-  return openSuperblock(io, failOnFatal, first.Superblock);
+function openLast(io: MemoryFileIo): ReturnType<typeof openSuperblock> {
+  return openSuperblock(io, failOnFatal, last.Superblock);
 }
 
 function loseWrites(io: MemoryFileIo, copy: number): void {
@@ -32,7 +30,7 @@ function loseWrites(io: MemoryFileIo, copy: number): void {
 function raise(io: MemoryFileIo): { raised: boolean; crashed: boolean } {
   const superblock = openSuperblock(io);
   let raised = false;
-  superblock.updateFileVersion(2, () => {
+  superblock.updateFileVersion(latest, () => {
     raised = true;
     superblock.updateView(1, 1, 0, noHeaders, 0, () => {});
   });
@@ -57,30 +55,19 @@ describe("a crash at every write", () => {
         crashed = result.crashed;
         const after = io.afterCrash(seed);
         if (result.raised) {
-          expect(() => openFirst(after)).toThrow(refusal);
+          expect(() => openLast(after)).toThrow(refusal);
           expect(after.writes).toBe(0);
         }
         const { fileVersion } = openSuperblock(after);
-        if (result.raised) expect(fileVersion).toBe(2);
+        if (result.raised) expect(fileVersion).toBe(latest);
         // Opening has rewritten the other copies, so both releases agree from now on.
-        if (fileVersion === 2) expect(() => openFirst(after)).toThrow(refusal);
-        else expect(openFirst(after).sequence).toBe(1);
+        if (fileVersion === latest) expect(() => openLast(after)).toThrow(refusal);
+        else expect(openLast(after).sequence).toBe(1);
         outcomes.add(`${result.raised} ${fileVersion}`);
       }
     }
-    expect([...outcomes].sort()).toEqual(["false 1", "false 2", "true 2"]);
+    expect([...outcomes].sort()).toEqual(["false 1", `false ${latest}`, `true ${latest}`]);
   });
-});
-
-test("feb387d undoes an interrupted raise, and this release continues from its state", () => {
-  const io = image.clone(1);
-  io.stalled.add(2 * superblockCopySpacing);
-  expect(raise(io).raised).toBe(false);
-  io.withdraw(2 * superblockCopySpacing);
-  openFirst(io).updateView(5, 5, 0, noHeaders, 0, () => {});
-  io.run();
-  const { fileVersion, view, levelMax } = openSuperblock(io);
-  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: latest });
 });
 
 test("a raise that two copies lose is not acknowledged", () => {
@@ -94,9 +81,13 @@ test("the format options, and so the format id, keep version 1", () => {
   const io = image.clone(1);
   raise(io);
   const superblock = openSuperblock(io);
-  expect(superblock.fileVersion).toBe(2);
+  expect(superblock.fileVersion).toBe(latest);
   expect(superblock.formatOptions).toEqual(openSuperblock(image.clone(1)).formatOptions);
-  expect([1, 2, 3].map((level) => superblock.isReadyFor(level))).toEqual([true, true, false]);
+  expect([1, latest, latest + 1].map((level) => superblock.isReadyFor(level))).toEqual([
+    true,
+    true,
+    false,
+  ]);
 });
 
 describe("a later version", () => {
@@ -129,14 +120,41 @@ describe("a later version", () => {
   });
 });
 
-test.each([
-  [1, undefined, latest],
-  [1, 1, 1],
-  [1, 0, 0],
-  [3, undefined, 0],
-  [3, 1, 1],
-])("format for %i replicas with levelMax %s records %i", (replicaCount, levelMax, recorded) => {
-  const io = formatted(1, {}, { ...smallFormat, replicaCount, levelMax });
-  expect(openFirst(io).sequence).toBe(1);
-  expect(openSuperblock(io).levelMax).toBe(recorded);
+describe("the level at which a file holds its ledger back", () => {
+  /** A file as the releases up to 0.6.0 formatted it. They wrote their own level for a single server, unasked. */
+  function formattedEarlier(replicaCount: number, levelMax: number): MemoryFileIo {
+    const io = formatted(1, {}, { ...smallFormat, replicaCount });
+    openLast(io).rewrite(
+      (words) => {
+        words[superblockLayout.word.levelMax] = levelMax;
+      },
+      () => {},
+    );
+    io.run();
+    return io;
+  }
+
+  test.each([
+    [1, 0, 0],
+    [1, 3, 0],
+    [1, 8, 0],
+    [3, 0, 0],
+    [3, 3, 8],
+    [3, 8, 8],
+  ])("of %i replicas, which an earlier release wrote as %i, is %i", (count, written, read) => {
+    expect(openSuperblock(formattedEarlier(count, written)).levelMax).toBe(read);
+  });
+
+  test.each([
+    [1, undefined, 0],
+    [1, 8, 8],
+    [3, undefined, 0],
+    [3, 8, 8],
+  ])("of %i replicas, formatted with %s, is %i, also after 0.6.0", (count, levelMax, read) => {
+    const io = formatted(1, {}, { ...smallFormat, replicaCount: count, levelMax });
+    expect(openSuperblock(io).levelMax).toBe(read);
+    openLast(io).updateView(5, 5, 0, noHeaders, 0, () => {});
+    io.run();
+    expect(openSuperblock(io)).toMatchObject({ view: 5, levelMax: read });
+  });
 });

@@ -1,28 +1,22 @@
 // @module-tag quick
-/** Format levels in messages, and what early 0.1.0 makes of them. */
-import { afterAll, describe, expect, test } from "vitest";
+/** How messages carry format levels. */
+import { describe, expect, test } from "vitest";
 import { changedPagesLimit, levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { sealHeader } from "../../src/wire/build.ts";
 import { readPongLevels, writePongLevels } from "../../src/wire/cluster-size.ts";
-import { FrameVerdict, HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
+import { HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
 import { frame, prepareHeader } from "../../src/wire/header.ts";
 import { levelsHeader, readLevelReport } from "../../src/wire/levels-message.ts";
-import { bodyHeaderAt, viewBodyHeaderAt } from "../../src/wire/replica-messages.ts";
 import {
   prepareLevel,
   readUpgrade,
   upgradeBody,
   writePrepareLevel,
 } from "../../src/wire/upgrade.ts";
-import { loadRelease } from "../releases/in-process.ts";
-import { cleanUp } from "../support/processes/server.ts";
 import { type Frame, frameOf } from "./bytes.ts";
 import { replicaRuleModel } from "./replica-rule-model.ts";
 import * as make from "./replica-samples.ts";
 import { holds } from "./rule-helpers.ts";
-
-afterAll(cleanUp);
 
 const atLevel = (op: number, level: number): Frame =>
   make.prepare(op, 0, ({ bytes }) => writePrepareLevel(bytes, level));
@@ -130,36 +124,4 @@ test("a pong carries the levels, and zeros mean the first release", () => {
   const range = { level: 3, levelMin: 2, supported: 200, max: 199 };
   writePongLevels(words, range);
   expect(readPongLevels(words)).toEqual(range);
-});
-
-describe("feb387d", () => {
-  const first = loadRelease("feb387d");
-  const ruleOf = ({ bytes, words }: Frame): number => {
-    // Any other verdict would close the connection.
-    expect(first.checkFrame(bytes, words, 0, make.cluster)).toBe(FrameVerdict.ok);
-    return first.headerRule(bytes, words, 0);
-  };
-
-  test("ignores `levels`", () => {
-    expect(ruleOf(make.levels())).toBe(HeaderRule.deprecated);
-  });
-
-  test("drops the upgrade and every later prepare", () => {
-    expect(ruleOf(atLevel(70, 1))).toBe(HeaderRule.ok);
-    expect(ruleOf(make.upgrade(70))).toBe(HeaderRule.violated);
-    expect(ruleOf(atLevel(70, 2))).toBe(HeaderRule.violated);
-  });
-
-  test.each([
-    ["view", make.viewMessage, viewBodyHeaderAt(0)],
-    ["join_view", make.joinView, bodyHeaderAt(0)],
-    ["headers", make.headers, bodyHeaderAt(0)],
-  ])("drops a %s that ends with a later prepare", (_, sample, at) => {
-    const target = sample();
-    expect(ruleOf(target)).toBe(HeaderRule.ok);
-    target.words.set(atLevel(70, 2).words, at);
-    sealHeader(target.bytes, target.words, 0);
-    expect(holds(target)).toBe(true);
-    expect(ruleOf(target)).toBe(HeaderRule.violated);
-  });
 });

@@ -1,0 +1,72 @@
+/** The format level at which an embedded ledger opens, and what it says about it. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { Replica } from "../../src/consensus/replica.ts";
+import { levelLatest, levelServed } from "../../src/core/format-level.ts";
+import { openLedger } from "../../src/embedded/ledger.ts";
+import { lastRelease, releasedModule } from "../releases/modules.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+
+afterAll(cleanUp);
+afterEach(() => vi.restoreAllMocks());
+
+const [served, latest] = [levelServed.number, levelLatest.number];
+const released = releasedModule<{ openLedger: typeof openLedger }>(
+  lastRelease,
+  "embedded/ledger.js",
+);
+const newPath = (): string => join(temporaryFolder(), "books.pacioli");
+
+/** Opens the ledger for one lookup. Returns its level, its warnings about that, and the requests that it dropped. */
+async function visit(path: string, options: { levelMax?: number } = {}) {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const onMessage = vi.spyOn(Replica.prototype, "onMessage");
+  const ledger = await openLedger(path, options);
+  await ledger.lookupAccounts([1n]);
+  await ledger.close();
+  const { levels, requests } = onMessage.mock.contexts[0] as Replica;
+  const warnings = warn.mock.calls.map(([text]) => `${text}`).filter((text) => /level/.test(text));
+  vi.restoreAllMocks();
+  return { level: levels.level, warnings, dropped: requests.counters.dropped };
+}
+
+async function visitWithLastRelease(path: string, options: { levelMax?: number } = {}) {
+  const ledger = await released.openLedger(path, options);
+  await ledger.lookupAccounts([1n]);
+  await ledger.close();
+}
+
+const raised = { level: latest, warnings: [], dropped: 0 };
+const held = {
+  level: served,
+  warnings: [expect.stringMatching(/stays at format level 8.*open it with levelMax: 9/)],
+  dropped: 0,
+};
+
+test("a new ledger takes its first request at once, at the latest level", async () => {
+  expect(await visit(newPath())).toEqual(raised);
+  expect(await visit(":memory:")).toEqual(raised);
+});
+
+test.each([{}, { levelMax: 3 }])("a file that 0.6.0 made with %j rises", async (options) => {
+  const path = newPath();
+  await visitWithLastRelease(path, options);
+  expect(await visit(path)).toEqual(raised);
+});
+
+test("a file that was made with levelMax 8 stays there, also after 0.6.0 has used it", async () => {
+  const path = newPath();
+  expect(await visit(path, { levelMax: served })).toEqual(held);
+  await visitWithLastRelease(path);
+  expect(await visit(path)).toEqual(held);
+  expect(await visit(path, { levelMax: latest })).toEqual(raised);
+});
+
+test("levelMax 7 is refused with advice, and leaves no file behind", async () => {
+  const path = newPath();
+  await expect(openLedger(path, { levelMax: 7 })).rejects.toThrow(
+    /^levelMax: 7 is below format level 8, .* remove the option, or give 8 /,
+  );
+  expect(existsSync(path)).toBe(false);
+});
