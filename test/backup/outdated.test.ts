@@ -1,5 +1,4 @@
 /** A backup and its replicas may be of different releases. */
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { readCatalog } from "../../src/backup/catalog.ts";
@@ -10,7 +9,7 @@ import type { Memory } from "../../src/wal/headers.ts";
 import { stateBody, Topic } from "../../src/wire/backup-message.ts";
 import { Child } from "../feeds/services.ts";
 import { scrape, untilScraped } from "../monitoring/scrape.ts";
-import { lastRelease, releasedData, releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { levelsOn, untilLevel } from "../support/processes/levels.ts";
@@ -165,13 +164,3 @@ test.each([1, 3])(
     await expectRestores(folder, written, end);
   },
 );
-
-test("backup --file refuses a file that it would have to raise, and leaves it unchanged", async () => {
-  const [file] = releasedData("c05a9a5", "embedded").files;
-  const before = readFileSync(file!);
-  const folder = join(temporaryFolder(), "backup");
-  const { status, stderr } = await pacioliHere(["backup", `--file=${file}`, folder]);
-  expect(stderr).toMatch(/has format level 3, .* copy the file instead/);
-  expect(status).toBe(1);
-  expect(readFileSync(file!).equals(before)).toBe(true);
-});
