@@ -79,12 +79,7 @@ async function filesOf(ledger: Ledger) {
 
 nightlyTest("a file of level 6 with 1,000 books has room for another after its raise", async () => {
   const path = newPath("pacioli");
-  const released = releasedModule<{ openLedger: typeof openLedger }>(
-    lastRelease,
-    "embedded/index.js",
-  );
-  const old = await released.openLedger(path, { levelMax: 6 });
-  onTestFinished(() => old.close());
+  const old = await openAtLevel6(path);
   const library = releasedLibrary(lastRelease);
   const all = await Promise.all(times(1000, (number) => bookOf(old, number, library.openBooks)));
   // A start reads 256 books at a time, and their chains have different lengths.
