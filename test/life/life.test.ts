@@ -8,11 +8,11 @@ const lives: { seed: number; given: string[]; level?: number }[] = [
   { seed: 2, given: ["raise", "move", "books", "undo"] },
   { seed: 3, given: ["copy", "backup", "restore", "resize"] },
   { seed: 1, given: ["undo", "resubmit", "import"] },
-  { seed: 9, given: ["raise", "share", "undo", "resubmit", "import"], level: 7 },
+  { seed: 9, given: ["raise", "share", "undo", "resubmit", "import"] },
   { seed: 4, given: ["payroll"] },
   { seed: 6, given: ["books", "backup", "raise", "undo", "import"] },
-  { seed: 7, given: ["undo", "resubmit", "import"], level: 6 },
-  { seed: 8, given: ["backup", "raise", "undo", "resubmit"], level: 6 },
+  { seed: 7, given: ["undo", "resubmit", "import"], level: 8 },
+  { seed: 8, given: ["backup", "raise", "undo", "resubmit"] },
 ];
 
 test("the lives below take every step", () => {

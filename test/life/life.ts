@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../src/core/prng.ts";
-import { releasedLibrary } from "../releases/modules.ts";
+import { lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { Deadlines } from "./checks/deadlines.ts";
 import { checkSums } from "./checks/sums.ts";
 import { byList, type Call } from "./model/calls.ts";
@@ -27,9 +27,6 @@ export interface Mark {
   readonly timeNs: bigint;
 }
 
-/** The lowest level with books and the feed. */
-export const booksLevel = 4;
-
 /** A primary needs one tick to expire plain holds, once its cluster has agreed on the time. */
 const expiryTicksMax = 1000;
 
@@ -43,8 +40,7 @@ export class Life {
   /** The folder of the present cluster's backup, and the moments since its first run. */
   backup: { readonly folder: string; readonly marks: Mark[] } | null = null;
   readonly posters = [new Application("checkout"), new Application("billing")] as const;
-  /** It knows no shared limits. */
-  readonly oldProgram = new Application("archive", () => releasedLibrary("9fd79128"));
+  readonly oldProgram = new Application("archive", () => releasedLibrary(lastRelease));
   /** It makes the checks' reads and seldom writes, so its session outlives a restore from a data file. */
   readonly auditor = new Application("audit");
   private readonly feedReaders = [new FeedReader(), new FeedReader("main")];
@@ -148,10 +144,9 @@ export class Life {
 
   /** After a start. A restored ledger may be from before a raise, which then happens again. */
   async awaitLevel(): Promise<void> {
-    const { cluster, level, model } = this;
+    const { cluster, level } = this;
     for (const first = cluster.ticks; cluster.level < level; await sleep(5))
       this.check(cluster.ticks < first + 3000, "the cluster raises its level");
-    if (model.level < level) model.apply({ kind: "raise", level });
   }
 
   /** Sends the calls at once, and compares their answers with the model's. */
@@ -163,12 +158,14 @@ export class Life {
     for (const [index, call] of calls.entries()) {
       const { status, moved, verdict, bySum = false } = outcomes[index]!;
       this.reach("a shared limit refuses an entry", bySum);
-      this.reach("a shared limit refuses 0.5.0", bySum && application === this.oldProgram);
+      this.reach(
+        "a shared limit refuses the last release",
+        bySum && application === this.oldProgram,
+      );
       this.reach("a list is refused", status === "other_refused");
       this.reach("a branch refuses an entry", status === "expectation_failed");
       this.reach("a guard is refused as backwards", verdict?.fault === "backwards");
       this.reach("a guard's max refuses a hold", verdict?.fault === "max" && "hold" in call);
-      this.reach("a side is refused below its level", status === "level_too_low");
       if (index < 3) this.note(`    ${callText(call)}: ${status}`);
       const answer = answers[index]!;
       this.checkEqual(answer.status, status, "a call gets the model's answer");
@@ -192,9 +189,9 @@ export class Life {
 
   /** Brings the readers up to date that have something to read, and returns them. */
   async readFeeds(): Promise<FeedReader[]> {
-    const { auditor, level, model } = this;
+    const { auditor, model } = this;
     const readers = this.feedReaders.filter(
-      ({ book }) => level >= booksLevel && (book === undefined || model.books.has(book)),
+      ({ book }) => book === undefined || model.books.has(book),
     );
     for (const reader of readers) {
       const hadEvents = reader.events.length > 0;

@@ -1,6 +1,6 @@
 /** `npm run life`: runs a range of seeds, and says what they have failed or never reached. */
 import { parseArgs } from "node:util";
-import { formatLevel } from "../../src/core/format-level.ts";
+import { levelLatest, levelServed } from "../../src/core/format-level.ts";
 import { goals } from "./run-life.ts";
 import { steps } from "./steps/index.ts";
 import { serveLives, Worker } from "./workers.ts";
@@ -12,7 +12,7 @@ const usage = `Usage: npm run life -- [--seed=FIRST] [--seeds=COUNT] [--steps=NA
 Runs the lives of COUNT seeds (default 1) from FIRST on (default 1).
 
   --steps  Takes these steps instead of random ones: ${names.join(", ")}.
-  --level  Begins at this format level instead of a random one.
+  --level  Begins at this format level, ${levelServed.number} or ${levelLatest.number}, instead of a random one.
   --jobs   Runs so many lives side by side (default 1). A life mostly waits, so three fit on one core.
   --bail   Starts no further seed after a failure.
   --log    Also prints the steps of the lives that pass.`;
@@ -32,7 +32,7 @@ const { values } = parseArgs({
 const [first, count, jobs] = [Number(values.seed), Number(values.seeds), Number(values.jobs)];
 const given = values.steps?.split(",");
 const level = values.level === undefined ? undefined : Number(values.level);
-const isLevel = level === undefined || formatLevel(level) !== null;
+const isLevel = [undefined, levelServed.number, levelLatest.number].includes(level);
 const isRange = [first, count, jobs].every(Number.isSafeInteger) && count > 0 && jobs > 0;
 if (values.help || !isRange || !isLevel || given?.some((name) => !names.includes(name))) {
   console.log(usage);

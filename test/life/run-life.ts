@@ -6,11 +6,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { levelLatest } from "../../src/core/format-level.ts";
+import { levelLatest, levelServed } from "../../src/core/format-level.ts";
 import { freePorts } from "../support/ports.ts";
 import { checks } from "./checks/index.ts";
-import { booksLevel, Life } from "./life.ts";
-import { sidesLevel } from "./model/calls.ts";
+import { Life } from "./life.ts";
 import { situations } from "./situations.ts";
 import { booksStep } from "./steps/grow.ts";
 import { steps } from "./steps/index.ts";
@@ -30,7 +29,7 @@ export const goals: readonly string[] = [
 export interface Given {
   /** The names of the life's steps. */
   readonly steps?: readonly string[] | undefined;
-  /** The format level at which it begins. It then has books, if that level keeps any and no step is about them. */
+  /** The format level at which it begins. */
   readonly level?: number | undefined;
 }
 
@@ -72,23 +71,16 @@ export async function runLife(seed: number, given: Given = {}): Promise<Lived> {
   return { reached, trace, failure: errors.length === 0 ? null : failureOf(errors[0]) };
 }
 
-/** Most lives begin with books. Only the others can be moved. */
+/** Most lives begin at the latest level, and with books. Only those without books can be moved. */
 function drawBeginning(
   { random }: Life,
   { steps, level }: Given,
 ): { level: number; hasBooks: boolean } {
-  const { number: latest } = levelLatest;
   const has = (pattern: RegExp) => steps?.some((name) => pattern.test(name));
-  if (level !== undefined)
-    return { level, hasBooks: level >= booksLevel && !has(/^(move|books)$/) };
-  if (steps?.[0] === "books") return { level: booksLevel, hasBooks: false };
-  if (has(/^(move|raise|books)$/) ?? random.chance(0.2))
-    return { level: random.range(1, has(/^raise$/) ? latest - 1 : latest), hasBooks: false };
-  if (steps !== undefined || random.chance(0.55)) return { level: latest, hasBooks: true };
-  // Most old books are from the level before sides, which has guards with other rules.
+  const isHeld = has(/^raise$/) ?? random.chance(0.3);
   return {
-    level: random.chance(0.6) ? sidesLevel - 1 : random.range(booksLevel, latest - 1),
-    hasBooks: true,
+    level: level ?? (isHeld ? levelServed : levelLatest).number,
+    hasBooks: !(has(/^(move|books)$/) ?? random.chance(0.2)),
   };
 }
 

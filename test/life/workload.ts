@@ -17,16 +17,12 @@ import {
   decimals,
   guests,
   type Line,
-  listsLevel,
   opposite,
   type Post,
-  paymentsLevel,
   type Settings,
   type Side,
   secondsOf,
   sellers,
-  sharedLevel,
-  sidesLevel,
   walletBranch,
   wallets,
 } from "./model/calls.ts";
@@ -139,8 +135,6 @@ export class Caller {
 
 export interface Kind extends Weighted {
   readonly needsBooks: boolean;
-  /** Default: any level. */
-  readonly level?: number;
   run(caller: Caller): Promise<unknown>;
 }
 
@@ -149,18 +143,6 @@ const ofBooks = (name: string, weight: number, run: Kind["run"]): Kind => ({
   weight,
   needsBooks: true,
   run,
-});
-const ofPayments = (name: string, weight: number, run: Kind["run"]): Kind => ({
-  ...ofBooks(name, weight, run),
-  level: paymentsLevel,
-});
-const ofLists = (name: string, weight: number, run: Kind["run"]): Kind => ({
-  ...ofBooks(name, weight, run),
-  level: listsLevel,
-});
-const ofSums = (name: string, weight: number, run: Kind["run"]): Kind => ({
-  ...ofBooks(name, weight, run),
-  level: sharedLevel,
 });
 const plain = (name: string, weight: number, draw: (life: Life) => Transfer[]): Kind => ({
   name,
@@ -270,9 +252,7 @@ function movesOf(caller: Caller, guest: string): Record<Side, { raise: Line; low
 }
 
 const drawSide = (life: Life): Side => life.pick(["debit", "credit"] as const);
-/** A program seldom tries it too early. */
-const statesSide = ({ level, random }: Life): boolean =>
-  random.chance(level >= sidesLevel ? 0.4 : 0.1);
+const statesSide = ({ random }: Life): boolean => random.chance(0.4);
 
 /** A guest uses both accounts, in either order. Returns the guest. */
 async function visit(caller: Caller): Promise<string> {
@@ -310,12 +290,12 @@ async function guardedVisit(caller: Caller): Promise<void> {
 }
 
 /** Each hold alone is within the maximum of a wallet or a guest, but the third is one too many. */
-export async function holdsUnderMax(caller: Caller): Promise<void> {
+async function holdsUnderMax(caller: Caller): Promise<void> {
   const { life, wallet, currency } = caller;
-  const isGuest = life.level >= listsLevel && life.random.chance(0.5);
+  const isGuest = life.random.chance(0.5);
   const name = isGuest ? life.pick(guests) : wallet;
   const branch = caller.book.branch(name, currency);
-  const stated = life.level >= sidesLevel && statesSide(life) ? drawSide(life) : undefined;
+  const stated = statesSide(life) ? drawSide(life) : undefined;
   const side = stated ?? branch.side ?? "credit";
   const bound = { name, currency, max: branch.highest(side) + 20, side: stated };
   const account = isGuest ? `${name}:credit` : name;
@@ -410,8 +390,8 @@ export const ruleChanges: readonly Kind[] = [
     if (life.random.chance(0.5)) await caller.lock(date);
   }),
   ofBooks("currency", 1, addCurrency),
-  ofSums("step of defining shared limits", 4, share),
-  ofSums("shared minimum of one branch", 4, changeSharedMin),
+  ofBooks("step of defining shared limits", 4, share),
+  ofBooks("shared minimum of one branch", 4, changeSharedMin),
 ];
 
 export const kinds: readonly Kind[] = [
@@ -457,13 +437,13 @@ export const kinds: readonly Kind[] = [
     const part = { debit: credit, credit: debit, amount: random.range(1, amount), currency };
     await caller.post(random.chance(0.6) ? { reverses, lines: [part] } : { reverses });
   }),
-  ofPayments("payout of a top-up", 5, async (caller) => {
+  ofBooks("payout of a top-up", 5, async (caller) => {
     const { life, wallet } = caller;
     await topUp(caller);
     const floor = life.pick([0, 0, 10]);
     await caller.post({ lines: [{ ...caller.line(wallet, "bank", 1), asks: "all", floor }] });
   }),
-  ofPayments("payment from two wallets", 4, (caller) => {
+  ofBooks("payment from two wallets", 4, (caller) => {
     const { life, wallet } = caller;
     const other = life.pick(wallets.filter((name) => name !== wallet));
     const rest = { ...caller.line(other, "sales", 1), asks: "rest", memo: "The rest" } as const;
@@ -475,7 +455,7 @@ export const kinds: readonly Kind[] = [
     const hold = life.random.chance(0.4) && holdOf(life);
     return caller.post({ lines, ...(settles && { settles }), ...(hold && { hold }) });
   }),
-  ofPayments("parts of a hold", 9, async (caller) => {
+  ofBooks("parts of a hold", 9, async (caller) => {
     const { life } = caller;
     if (!caller.recent(isHeld)) await caller.post({ lines: caller.spending(), hold: holdOf(life) });
     const [settles, hold] = caller.recent(isHeld) ?? [];
@@ -489,14 +469,14 @@ export const kinds: readonly Kind[] = [
     if (life.random.chance(0.4))
       await caller.post({ settles, action: life.pick(["capture", "release"] as const) });
   }),
-  ofPayments("chargeback", 2, chargeback),
-  ofPayments("frozen branch", 2, async (caller) => {
+  ofBooks("chargeback", 2, chargeback),
+  ofBooks("frozen branch", 2, async (caller) => {
     const branch = caller.life.pick([walletBranch, caller.wallet]);
     await caller.update({ frozenBelow: true }, branch);
     await chargeback(caller);
     await caller.update({ frozenBelow: false }, branch);
   }),
-  ofLists("list that spends its own top-up", 8, (caller) => {
+  ofBooks("list that spends its own top-up", 8, (caller) => {
     const { life, wallet } = caller;
     const hold = life.random.chance(0.3) && holdOf(life);
     return caller.postList([
@@ -505,7 +485,7 @@ export const kinds: readonly Kind[] = [
       ...(life.random.chance(0.5) ? [{ lines: caller.spending() }] : []),
     ]);
   }),
-  ofLists("list that ends two holds", 4, async (caller) => {
+  ofBooks("list that ends two holds", 4, async (caller) => {
     const { life, wallet } = caller;
     const hold = () => ({ lines: [caller.line("bank", wallet, 30)], hold: holdOf(life) });
     const holds = await caller.postList([hold(), hold()]);
@@ -515,7 +495,7 @@ export const kinds: readonly Kind[] = [
       .other()
       .postList(holds.map(({ key }) => ({ settles: key, action: life.pick(actions) })));
   }),
-  ofLists("payout that a branch must cover", 5, async (caller) => {
+  ofBooks("payout that a branch must cover", 5, async (caller) => {
     const { life, currency } = caller;
     const { branch, payout } = await earn(caller);
     const guarded = {
@@ -525,14 +505,14 @@ export const kinds: readonly Kind[] = [
     if (life.random.chance(0.5)) await caller.post(guarded);
     else await caller.postList([{ lines: [caller.line(`${branch}:cards`, "sales", 5)] }, guarded]);
   }),
-  ofLists("payout of all that a branch has", 4, async (caller) => {
+  ofBooks("payout of all that a branch has", 4, async (caller) => {
     const { branch, payout } = await earn(caller);
     const floor = caller.life.pick([0, 0, 10]);
     await caller.post({ lines: [{ ...payout, asks: "all", floor, branch }] });
   }),
-  ofLists("guest under guards", 8, guardedVisit),
-  ofLists("newcomer whose first entry decides the side", 3, newcomer),
-  ofLists("payment of all that a guest has or owes", 4, async (caller) => {
+  ofBooks("guest under guards", 8, guardedVisit),
+  ofBooks("newcomer whose first entry decides the side", 3, newcomer),
+  ofBooks("payment of all that a guest has or owes", 4, async (caller) => {
     const { life } = caller;
     const branch = await visit(caller);
     const side = drawSide(life);
@@ -543,7 +523,7 @@ export const kinds: readonly Kind[] = [
     const limit = { branch, floor: life.pick([0, 10, -10]), statesSide: statesSide(life) };
     await caller.post({ lines: [{ ...moves[side].lower, asks: "all", ...limit }] });
   }),
-  ofLists("payments of all books in one request", 6, async ({ life, application }) => {
+  ofBooks("payments of all books in one request", 6, async ({ life, application }) => {
     const callers = [...life.model.books.keys()].map(
       (book) => new Caller(life, application, { book }),
     );
@@ -553,14 +533,14 @@ export const kinds: readonly Kind[] = [
     // The transfer occupies the session while they gather.
     await life.perform([{ kind: "transfers", chain: [transfer(life)] }, ...payments], application);
   }),
-  ofSums("payments near a shared limit", 5, async (caller) => {
+  ofBooks("payments near a shared limit", 5, async (caller) => {
     await shareFully(caller);
     for (const payer of [caller, caller.other()]) await spendShared(payer);
   }),
-  ofSums("calls of 0.5.0", 5, async ({ life, name: book }) => {
+  ofBooks("calls of the last release", 5, async ({ life, name: book }) => {
     const old = new Caller(life, life.oldProgram, { book });
     await (life.random.chance(0.5) ? addCurrency(old) : changeSettings(old));
-    // These settings may have a shared limit, which it does not see.
+    // These settings may have a shared limit, which it must keep.
     for (const frozenBelow of [true, false]) await old.update({ frozenBelow }, walletBranch);
     for (let count = 0; count < 2; count += 1) await spendShared(old);
   }),
@@ -612,8 +592,7 @@ export async function work(
   favoured: readonly Kind[] = [],
 ): Promise<void> {
   const possible = [...kinds, ...favoured, ...favoured].filter(
-    ({ needsBooks, level = 0 }) =>
-      life.level >= level && (!needsBooks || life.model.books.size > 0),
+    ({ needsBooks }) => !needsBooks || life.model.books.size > 0,
   );
   for (let made = 0; made < count; made += 1) {
     const kind = drawWeighted(life, possible);

@@ -1,17 +1,10 @@
 /**
  * A queue delivers every acknowledged call of the surviving history again. One that is still booked must be recognized,
  * and one that a tool has removed or dropped must be refused because its key or id is used up.
- * From level 7 on, the retry may come from another version of the program, which adds or omits `side`.
+ * The retry may come from another version of the program, which adds or omits `side`.
  */
 import type { Life } from "../life.ts";
-import {
-  byList,
-  type Call,
-  listsLevel,
-  type Post,
-  sidesLevel,
-  type Verdict,
-} from "../model/calls.ts";
+import { byList, type Call, type Post, type Verdict } from "../model/calls.ts";
 
 interface Repeat {
   readonly call: Call;
@@ -30,26 +23,16 @@ export async function checkKeys(life: Life): Promise<void> {
   const { history, plain } = life.model;
   const repeats: Repeat[] = [];
   const others: Repeat[] = [];
-  const hasSides = life.level >= sidesLevel;
-  let level = 0;
   for (const { event, outcome, acknowledged: call } of history) {
-    if (event.kind === "raise") level = event.level;
     const isBooked = event.kind === call?.kind && outcome.status === "ok";
     if (call?.kind === "post") {
       const answer = isBooked ? /^replayed$/ : /^key_reused$/;
       const name = `entry ${call.key} of ${call.book}`;
       repeats.push({ call, name, answer });
-      const other = hasSides ? otherVersionOf(call, outcome.verdict) : call;
-      if (hasSides) others.push({ call: other, name: `${name} from another version`, answer });
-      life.reach(
-        "a retry adds a side to an entry of level 6",
-        Boolean(other.bound?.side) && level === listsLevel,
-      );
+      const other = otherVersionOf(call, outcome.verdict);
+      others.push({ call: other, name: `${name} from another version`, answer });
+      life.reach("a retry adds a side", Boolean(other.bound?.side));
       life.reach("a retry omits a side", call.bound?.side !== undefined);
-      life.reach(
-        "an entry that only level 6 would pass is sent again at level 7",
-        hasSides && outcome.verdict?.isOutdated === true,
-      );
       life.reach("a removed entry is sent again", !isBooked);
     } else if (call?.kind === "transfers") {
       const name = `transfer ${call.chain[0]!.id}`;

@@ -21,13 +21,11 @@ import {
   minByRule,
   type Outcome,
   type Post,
-  paymentsLevel,
   type Settings,
   type Sharing,
   settingsFact,
   sharedBranches,
   sideOf,
-  sidesLevel,
   walletBranch,
   wallets,
 } from "./calls.ts";
@@ -66,10 +64,10 @@ export class Book {
   /** By name, space, currency. */
   readonly balances = new Map<string, Balance>();
 
-  apply(event: BookCall | BookEffect, hour: number, level: number): Outcome {
+  apply(event: BookCall | BookEffect, hour: number): Outcome {
     switch (event.kind) {
       case "post":
-        return this.post(event, hour, level);
+        return this.post(event, hour);
       case "define": {
         const { size } = this.currencies;
         for (const currency of event.currencies) this.currencies.add(currency);
@@ -95,14 +93,14 @@ export class Book {
   }
 
   /** The status that each entry of a list gets, or null if all are booked. It changes nothing. */
-  refusalsOf(list: readonly Post[], hour: number, level: number): string[] | null {
+  refusalsOf(list: readonly Post[], hour: number): string[] | null {
     const trial = Object.assign(new Book(), {
       ...this,
       entries: new Map([...this.entries].map(([key, entry]) => [key, { ...entry }])),
       balances: new Map(this.balances),
     });
     for (const post of list) {
-      const { status } = trial.post(post, hour, level);
+      const { status } = trial.post(post, hour);
       if (status !== "ok") return list.map((each) => (each === post ? status : "other_refused"));
     }
     return null;
@@ -134,23 +132,20 @@ export class Book {
     return { ...ok, changed, recorded: Object.keys(changed).length > 0 };
   }
 
-  private post(post: Post, hour: number, level: number): Outcome {
+  private post(post: Post, hour: number): Outcome {
     if (post.refused !== undefined) return { status: post.refused };
     const { bound } = post;
-    if (level < sidesLevel && (bound?.side || post.lines?.some(({ statesSide }) => statesSide)))
-      return { status: "level_too_low" };
     if (this.entries.has(post.key)) return { status: "key_reused" };
     if (post.action === "capture" && post.lines?.length === 0) return { status: "malformed" };
     const releases =
       post.action?.startsWith("release") ??
       (post.settles !== undefined && post.lines?.length === 0);
-    if (post.date <= this.lockedThrough && !(releases && level >= paymentsLevel))
-      return { status: "period_locked" };
+    if (post.date <= this.lockedThrough && !releases) return { status: "period_locked" };
     const plan = this.plan(post);
     if (typeof plan === "string") return { status: plan };
     const { target } = plan;
     const released = post.settles === undefined ? [] : linesLeft(target!);
-    const lines = this.workOut(post, plan.lines, released, level);
+    const lines = this.workOut(post, plan.lines, released);
     const passes = (name: string, setting: "limits" | "frozen"): boolean =>
       post.force?.account === name && post.force.past.includes(setting);
     const isFrozen = (name: string) => this.isFrozen(name) && !passes(name, "frozen");
@@ -170,7 +165,7 @@ export class Book {
     if (this.sharing === "in force" && this.breaksSharedLimits(post, lines, released, after))
       return { status: "beyond_limit", bySum: true };
     const branch = (changed?: Balances) => this.branch(bound!.name, bound!.currency, changed);
-    const verdict = bound && judge(bound, releases ? [] : lines, branch(), branch(after), level);
+    const verdict = bound && judge(bound, releases ? [] : lines, branch(), branch(after));
     if (verdict?.fault) return { status: "expectation_failed", verdict };
 
     this.commit(after);
@@ -203,12 +198,7 @@ export class Book {
   }
 
   /** Each line sees the balances after the release of the hold, and after the lines before it. */
-  private workOut(
-    post: Post,
-    asked: readonly AskedLine[],
-    released: readonly Line[],
-    level: number,
-  ): Line[] {
+  private workOut(post: Post, asked: readonly AskedLine[], released: readonly Line[]): Line[] {
     const lines: Line[] = [];
     let rest = 0;
     for (const line of asked) {
@@ -223,7 +213,7 @@ export class Book {
             : this.balancesAfter(lines, [], released);
           const account = limitedBy(line);
           const above = (name: string, least: number): number =>
-            Math.max(0, this.branch(name, currency, soFar).lowest(sideOf(account), level) - least);
+            Math.max(0, this.branch(name, currency, soFar).lowest(sideOf(account)) - least);
           amount = Math.min(
             wanted,
             above(branch ?? account, floor),
@@ -313,21 +303,6 @@ export class Book {
 
   branch(name: string, currency: Currency, changed: Balances = new Map()): Branch {
     return new Branch(name, currency, new Map([...this.balances, ...changed]));
-  }
-
-  /** Whether the copy of an entry, or of a list, has a bound whose name would now count on another side. */
-  turns(posts: readonly Post[]): boolean {
-    const opened = this.balancesAfter(
-      posts.flatMap(({ lines = [] }) => lines),
-      [],
-      [],
-    );
-    return posts.some(
-      ({ bound }) =>
-        bound !== undefined &&
-        bound.side === undefined &&
-        (this.branch(bound.name, bound.currency, opened).side ?? bound.hadSide) !== bound.hadSide,
-    );
   }
 
   addBalances(book: string, facts: Facts): void {

@@ -55,15 +55,7 @@ export const walletBranch = "wallets";
 /** Branches without a rule of their own. Each has the accounts `cards` and `transfers`, which may be overdrawn. */
 export const sellers = ["sellers:sam", "sellers:sue"] as const;
 export const plainLedger = 1;
-/** The lowest level with asked amounts, parts of holds, force and frozen branches. */
-export const paymentsLevel = 5;
-/** The lowest level with lists, and with limits over a branch. */
-export const listsLevel = 6;
-/** The lowest level at which a limit may state its side, and counts every hold that moves towards it. */
-export const sidesLevel = 7;
 
-/** The lowest level with shared limits. */
-export const sharedLevel = 8;
 export const sharedRules = {
   wallets: { side: "credit", min: "20" },
   "sellers:*": { side: "credit", min: "-20" },
@@ -123,8 +115,6 @@ export interface Verdict {
   readonly fault: "min" | "max" | "backwards" | undefined;
   /** It states no side, and the name now has another than it had. */
   readonly isTurned: boolean;
-  /** It passes, but would not at level 7. */
-  readonly isOutdated: boolean;
 }
 
 export interface Post {
@@ -209,7 +199,6 @@ export type Event =
   | Call
   | BookEffect
   | { kind: "wait"; hour: number }
-  | { kind: "raise"; level: number }
   | { kind: "spend-ids"; ids: readonly bigint[] }
   | { kind: "free-ids" };
 

@@ -14,7 +14,6 @@ import {
   opposite,
   type Side,
   sideOf,
-  sidesLevel,
   type Verdict,
 } from "./calls.ts";
 
@@ -41,26 +40,21 @@ export class Branch {
     return isMixed(this.name) ? this.accounts[0]?.side : sideOf(this.name);
   }
 
-  /** What `min` and `floor` bound. Below level 7, it misses the holds of the other side's accounts. */
-  lowest(side: Side, level = sidesLevel): number {
-    return this.sum(side, (account, held) =>
-      level >= sidesLevel || account.side === side ? -held[opposite(side)] : 0,
-    );
+  /** What `min` and `floor` bound. */
+  lowest(side: Side): number {
+    return this.sum(side, (held) => -held[opposite(side)]);
   }
 
   /** What `max` bounds. */
-  highest(side: Side, level = sidesLevel): number {
-    return level >= sidesLevel ? this.sum(side, (_, held) => held[side]) : this.lowest(side, level);
+  highest(side: Side): number {
+    return this.sum(side, (held) => held[side]);
   }
 
-  private sum(
-    side: Side,
-    holds: (account: { side: Side }, held: Record<Side, number>) => number,
-  ): number {
+  private sum(side: Side, holds: (held: Record<Side, number>) => number): number {
     let sum = 0;
     for (const account of this.accounts) {
       const held = { debit: account.debitsHeld, credit: account.creditsHeld };
-      sum += (side === "credit" ? account.posted : -account.posted) + holds(account, held);
+      sum += (side === "credit" ? account.posted : -account.posted) + holds(held);
     }
     return sum;
   }
@@ -72,33 +66,24 @@ export function judge(
   lines: readonly Line[],
   before: Branch,
   after: Branch,
-  level: number,
 ): Verdict {
   const side = bound.side ?? bound.hadSide ?? after.side!;
-  const fault = faultOf(bound, side, lines, before, after, level);
+  const fault = faultOf(bound, side, lines, before, after);
   return {
     side,
     fault,
     isTurned: bound.side === undefined && side !== after.side,
-    isOutdated: !fault && Boolean(faultOf(bound, side, lines, before, after, sidesLevel)),
   };
 }
 
-function faultOf(
-  bound: Bound,
-  side: Side,
-  lines: readonly Line[],
-  before: Branch,
-  after: Branch,
-  level: number,
-) {
+function faultOf(bound: Bound, side: Side, lines: readonly Line[], before: Branch, after: Branch) {
   const other = opposite(side);
-  const isOpen = level >= sidesLevel && isMixed(bound.name) && bound.side === undefined;
+  const isOpen = isMixed(bound.name) && bound.side === undefined;
   for (const end of ["min", "max"] as const) {
     const limit = bound[end];
     if (limit === undefined) continue;
     const excess = (branch: Branch, on: Side): number =>
-      end === "min" ? limit - branch.lowest(on, level) : branch.highest(on, level) - limit;
+      end === "min" ? limit - branch.lowest(on) : branch.highest(on) - limit;
     if (excess(after, side) > 0) return end;
 
     // The caller may have meant the other side, so that judges an entry that moves towards the bound there.

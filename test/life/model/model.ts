@@ -40,7 +40,6 @@ export class Model {
   readonly plain = new ReferenceLedger();
   readonly books = new Map<string, Book>();
   hour = 0;
-  level = 0;
 
   static of(history: readonly Past[]): Model {
     const model = new Model();
@@ -65,7 +64,7 @@ export class Model {
   }
 
   refusalsOf(list: readonly Post[]): string[] | null {
-    return this.books.get(list[0]!.book)!.refusalsOf(list, this.hour, this.level);
+    return this.books.get(list[0]!.book)!.refusalsOf(list, this.hour);
   }
 
   apply(event: Event, acknowledged?: Call): Outcome {
@@ -103,14 +102,11 @@ export class Model {
       case "free-ids":
         plain.usedUpIds.clear();
         return { status: "ok" };
-      case "raise":
-        this.level = event.level;
-        return { status: "ok" };
       case "wait":
         return this.wait(event.hour);
       default:
         if (!this.books.has(event.book)) this.books.set(event.book, new Book());
-        return this.books.get(event.book)!.apply(event, this.hour, this.level);
+        return this.books.get(event.book)!.apply(event, this.hour);
     }
   }
 

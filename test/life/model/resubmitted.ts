@@ -15,7 +15,6 @@ import {
   byList,
   type Call,
   isPart,
-  sidesLevel,
   type Transfers,
 } from "./calls.ts";
 import type { Model, Past } from "./model.ts";
@@ -88,9 +87,6 @@ export function resubmit<Kind extends BookItem | PlainItem>(
   };
   return byList(items, ({ event }) => event).flatMap((group) => {
     const posts = group.flatMap(({ event }) => (event.kind === "post" ? event : []));
-    // Such a ledger cannot be told the side that a bound had.
-    if (model.level < sidesLevel && posts[0] && model.books.get(posts[0].book)!.turns(posts))
-      return group;
     return group.length > 1 && model.refusalsOf(posts) !== null ? group : group.filter(isFaulty);
   });
 }

@@ -3,8 +3,7 @@
  *
  * Invariants: a refusal stays one. An acknowledged key stays used. An entry that stays has its old amounts. It is
  * dropped only if a rule now refuses it, or if it takes all that is left of another and that has changed. A version that
- * it had expected is no such rule. A list stays or goes as a whole. A bound is judged by the rules of its old level, on
- * the side that it had.
+ * it had expected is no such rule. A list stays or goes as a whole. A bound is judged on the side that it had.
  */
 import { transientStatuses } from "../../reference/records.ts";
 import { asBooked, byList, type Line, type Post, type Transfers } from "./calls.ts";

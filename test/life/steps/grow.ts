@@ -1,8 +1,7 @@
 /** A ledger gains features: a higher format level, books, and shared limits. None may change what it holds. */
 import { copyFileSync, renameSync } from "node:fs";
 import { levelLatest } from "../../../src/core/format-level.ts";
-import { booksLevel } from "../life.ts";
-import { card, listsLevel, sharedLevel } from "../model/calls.ts";
+import { card } from "../model/calls.ts";
 import { addCurrency, Caller, share, shareFully, topUp, work } from "../workload.ts";
 import { backUp, restart } from "./backup.ts";
 import type { Step } from "./step.ts";
@@ -12,29 +11,19 @@ export const raiseStep: Step = {
   weight: 24,
   isPossible: ({ level }) => level < levelLatest.number,
   async run(life) {
-    const { random } = life;
-    const { number: latest } = levelLatest;
-    const hadLists = life.level >= listsLevel;
-    life.level = random.chance(0.7) ? latest : random.range(life.level + 1, latest);
+    life.level = levelLatest.number;
     await restart(life);
     await life.awaitLevel();
     life.reach("a ledger with books is raised", life.model.books.size > 0);
-    life.reach(
-      "books get lists by a raise",
-      life.model.books.size > 0 && !hadLists && life.level >= listsLevel,
-    );
     await life.awaitExpiries();
-    if (life.level < sharedLevel || life.model.books.size === 0 || random.chance(0.3)) return;
-    await shareFully(new Caller(life));
-    life.reach("books get shared limits after a raise");
   },
 };
 
 export const shareStep: Step = {
   name: "share",
   weight: 10,
-  isPossible: ({ level, model }) =>
-    level >= sharedLevel && [...model.books.values()].some(({ sharing }) => sharing !== "in force"),
+  isPossible: ({ model }) =>
+    [...model.books.values()].some(({ sharing }) => sharing !== "in force"),
   async run(life) {
     const open = [...life.model.books].filter(([, { sharing }]) => sharing !== "in force");
     const [book, { sharing }] = life.pick(open);
@@ -56,7 +45,7 @@ export const shareStep: Step = {
 export const booksStep: Step = {
   name: "books",
   weight: 20,
-  isPossible: ({ level, model }) => level >= booksLevel && model.books.size === 0,
+  isPossible: ({ model }) => model.books.size === 0,
   async run(life) {
     // A restore never goes back to before a book, whose readers would have nothing left to read.
     life.backup = null;
@@ -64,8 +53,7 @@ export const booksStep: Step = {
       await addCurrency(new Caller(life, undefined, { book }));
       await new Caller(life, undefined, { book }).update({ min: "0" }, card);
       for (let count = 0; count < 3; count += 1) await topUp(new Caller(life, undefined, { book }));
-      if (life.level >= sharedLevel && life.random.chance(0.4))
-        await shareFully(new Caller(life, undefined, { book }));
+      if (life.random.chance(0.4)) await shareFully(new Caller(life, undefined, { book }));
     }
   },
 };

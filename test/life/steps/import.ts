@@ -4,8 +4,8 @@
  */
 import { levelLatest } from "../../../src/core/format-level.ts";
 import type { Life } from "../life.ts";
-import { sidesLevel, wallets } from "../model/calls.ts";
-import { Caller, changeSettings, daysAgo, holdsUnderMax, takeTurns, work } from "../workload.ts";
+import { wallets } from "../model/calls.ts";
+import { Caller, changeSettings, daysAgo, takeTurns, work } from "../workload.ts";
 import { countIn, type Printed } from "../world/commands.ts";
 import type { Step } from "./step.ts";
 
@@ -36,8 +36,6 @@ export const importStep: Step = {
       await caller.post({ lines: [caller.line("bank", "sales", 50)], hold: { hours: 5 } });
       await life.wait(2);
     }
-    // The new cluster would refuse the last of them.
-    if (hasBooks && life.level < sidesLevel) await holdsUnderMax(new Caller(life));
     const older = hasBooks && random.chance(0.3) ? await exported(life, "books") : null;
     if (older !== null) {
       await changeSettings(new Caller(life));
@@ -109,9 +107,5 @@ function judgeClaims(life: Life, printed: Printed): void {
   life.reach(
     "an import has a stated side",
     entries.some(({ post }) => post?.bound?.side),
-  );
-  life.reach(
-    "an import has an entry that only level 6 would pass",
-    life.model.history.some(({ outcome }) => outcome.verdict?.isOutdated),
   );
 }

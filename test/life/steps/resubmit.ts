@@ -226,10 +226,6 @@ export async function resubmitBooks(
     }
     life.check(blamed.length > 0, "resubmit names the line at which it stops");
     life.reach("resubmit stops at an entry");
-    life.reach(
-      "resubmit stops at a guard whose side it cannot keep",
-      /would now count/.test(printed.text),
-    );
     left = left.filter((item) => !blamed.includes(item));
   }
 }

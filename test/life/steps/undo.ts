@@ -4,16 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import type { Life } from "../life.ts";
-import {
-  dayBefore,
-  type Line,
-  linesText,
-  listsLevel,
-  type Post,
-  paymentsLevel,
-  sidesLevel,
-  type Transfers,
-} from "../model/calls.ts";
+import { dayBefore, type Line, linesText, type Post, type Transfers } from "../model/calls.ts";
 import type { Model } from "../model/model.ts";
 import type { BookItem } from "../model/resubmitted.ts";
 import { entryName, undone } from "../model/undone.ts";
@@ -24,7 +15,6 @@ import { resubmitBooks } from "./resubmit.ts";
 import type { Step } from "./step.ts";
 import { judgeKeyClaim, judgeList } from "./undo-claims.ts";
 import { writeMistakes } from "./undo-lists.ts";
-import { adoptOpenings } from "./undo-openings.ts";
 
 export const undoStep: Step = { name: "undo", weight: 20, run: (life) => undo(life, []) };
 
@@ -52,10 +42,6 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
   const old = life.model;
   const replayed = old.history.slice(life.backup!.marks[0]!.events);
   life.reach(
-    "an undo at level 7 replays an entry that only level 6 would pass",
-    life.level >= sidesLevel && replayed.some(({ outcome }) => outcome.verdict?.isOutdated),
-  );
-  life.reach(
     "an undo replays a count",
     replayed.some(({ event }) => event.kind === "share"),
   );
@@ -80,7 +66,10 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
     last = await life.command([...args, accept!]);
   }
   await life.adopt(await life.start(files), expected.model);
-  await adoptOpenings(life, old);
+  life.reach(
+    "an undo turns the side of a guarded branch",
+    life.model.history.some(({ outcome }) => outcome.verdict?.isTurned),
+  );
   await judgeKeyClaim(life, mistakes, first);
   if (expected.dropped.length > 0) await postAgain(life, old, expected.dropped, last);
 }
@@ -89,14 +78,14 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
 async function makeMistakes(life: Life, known: readonly Post[]) {
   const mistakes = new Set<Post | Transfers>(known);
   if (life.backup === null) await backUp(life);
-  const given = life.model.books.size > 0 && life.random.chance(0.85) && (await windfall(life));
+  const hasBooks = life.model.books.size > 0;
+  const given = hasBooks && life.random.chance(0.85) && (await windfall(life));
   if (given) mistakes.add(given);
-  const part = life.model.books.size > 0 && life.random.chance(0.5) && (await takeInTwoSteps(life));
+  const part = hasBooks && life.random.chance(0.5) && (await takeInTwoSteps(life));
   if (part) mistakes.add(part);
-  const hasLists = life.model.books.size > 0 && life.level >= listsLevel;
-  const sale = hasLists && life.random.chance(0.5) && (await coveredPayout(life));
+  const sale = hasBooks && life.random.chance(0.5) && (await coveredPayout(life));
   if (sale) mistakes.add(sale);
-  const opener = hasLists && life.random.chance(0.7) && (await newcomer(new Caller(life)));
+  const opener = hasBooks && life.random.chance(0.7) && (await newcomer(new Caller(life)));
   if (opener) mistakes.add(opener);
   const { folder, marks } = await backUpCalls(life);
   const booked = life.model.history
@@ -135,7 +124,7 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
 async function takeInTwoSteps(life: Life): Promise<Post | null> {
   const caller = new Caller(life);
   const line = { debit: "bank", credit: "sales", amount: 10, currency: caller.currency };
-  const holds = life.level >= paymentsLevel && life.random.chance(0.5);
+  const holds = life.random.chance(0.5);
   const { key } = await caller.post({ lines: [line], ...(holds && { hold: {} }) });
   const part = await caller.post(
     holds

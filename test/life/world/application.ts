@@ -169,7 +169,6 @@ export class Application {
     } catch (error) {
       // Each release has its own classes.
       const { name, code } = error as Refused | RequestError;
-      if (code === ErrorCodes.ERR_FORMAT_LEVEL) return { status: "level_too_low" };
       if (name !== "Refused") throw error;
       return refusalOf({ code });
     }
