@@ -13,7 +13,7 @@
  *   --user-data            sets every user_data of the transfers; queries ask for the account that is their user_data_64
  *   --directory=PATH       for the data file; the system's folder otherwise
  *   --out=FILE             writes the figures as JSON, for long-run-plot
- *   --format-option=…, --start-option=…   passed on, such as --format-option=--level-max=2
+ *   --format-option=…, --start-option=…   passed on, such as --format-option=--level-max=8
  */
 import { spawnSync } from "node:child_process";
 import { statSync, writeFileSync } from "node:fs";

@@ -2,7 +2,7 @@
 // it serves for systems that cannot run the tests. The addon must load, unless PACIOLI_NO_ADDON=1.
 // Usage: node scripts/smoke.mjs [FOLDER [RELEASE]]
 //   FOLDER   an installed package; the default is the package or built clone that has this script
-//   RELEASE  the folder of an earlier release, to try the lock against it
+//   RELEASE  the folder of the last release, to try the lock against it
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, mkdtempSync, openSync, renameSync, rmSync } from "node:fs";
@@ -229,16 +229,16 @@ const steps = {
 };
 
 if (process.argv[3] !== undefined) {
-  steps["the lock against an earlier release, both ways"] = async () => {
+  steps["the lock against the last release, both ways"] = async () => {
     const programs = [process.argv[3], root].map((each) => resolve(each, "scripts", "pacioli.mjs"));
     const file = ["--development", "shared.pacioli"];
-    // On Windows, 0.3.0 aborts in a console without a title.
-    process.env["NODE_OPTIONS"] = `${process.env["NODE_OPTIONS"] ?? ""} --title=pacioli`;
+    // A raise would shut the last release out before it looks at the lock.
+    const held = "--level-max=8";
     const format = start(["format", "--cluster=0", ...file], programs[0]);
     await format.ended;
     assert(format.code === 0, format.text);
     for (const [holder, other] of [programs, programs.toReversed()]) {
-      const server = await listening(["start", `--addresses=${port}`, ...file], holder);
+      const server = await listening(["start", `--addresses=${port}`, held, ...file], holder);
       await isLockedOut(["start", `--addresses=${port + 1}`, ...file], other);
       await stop(server);
     }

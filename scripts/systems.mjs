@@ -39,8 +39,8 @@ function installPackage(systems) {
   );
   writeFileSync(join(folder, "package.json"), '{ "private": true }');
   run("npm", ["install", "--ignore-scripts", "--no-audit", `--prefix=${folder}`, tarball]);
-  // Release 0.3.0, in a folder named "package".
-  run("tar", ["-xzf", "test/releases/0514db22.tgz", "-C", folder]);
+  // The last release, in a folder named "package".
+  run("tar", ["-xzf", "test/releases/965224d0.tgz", "-C", folder]);
   copyFileSync("scripts/smoke.mjs", join(folder, "smoke.mjs"));
 }
 

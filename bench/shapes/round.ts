@@ -1,7 +1,6 @@
 /** One round of one build, on new files (../mix/turns.ts). Its last message is `Figures[]`. */
 import { ok } from "node:assert";
 import { readFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import { processUsage } from "../../src/tools/benchmark/process-usage.ts";
 import type { Order } from "../books/orders.ts";
 import type { Connection } from "../gateway/load.ts";
@@ -35,10 +34,7 @@ async function postOverHttp(idle: Connection[], list: Order[], { atomic = false 
     atomic,
     entries: list.map(({ key, entry }) => ({ key, ...entry })),
   });
-  const send = () => connection.send("POST", "/v1/books/main/entries", body);
-  let answer = await send();
-  // The gateway of 0.5.0 turns the 31st open list away.
-  for (; answer.status === 503; answer = await send()) await sleep(500);
+  const answer = await connection.send("POST", "/v1/books/main/entries", body);
   ok(answer.body.match(/"status":201/g)?.length === list.length, answer.body);
   idle.push(connection);
 }

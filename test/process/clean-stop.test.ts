@@ -7,7 +7,7 @@ import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Follower, now, statusOf } from "../backup/backups.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedLevel, releasedMain } from "../releases/released.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
@@ -37,8 +37,8 @@ async function debited(client: ExtendedClient): Promise<number> {
   return Number((await client.lookupAccounts([1n]))[0]!.debits_posted);
 }
 
-test("a backup, inspect, the first release and a session continue after the final checkpoint", async () => {
-  const path = freshDataFile({ args: ["--level-max=1"] });
+test("a backup, inspect, the last release and a session continue after the final checkpoint", async () => {
+  const path = freshDataFile({ args: [`--level-max=${releasedLevel[lastRelease]}`] });
   const server = await ServerProcess.start(path);
   const { port } = server;
   const client = createClient({ cluster_id: 0n, replica_addresses: [`${port}`] });
@@ -54,12 +54,12 @@ test("a backup, inspect, the first release and a session continue after the fina
   expect(await statusOf(folder, "verify")).toMatchObject({ status: 0 });
   expect((await pacioliHere(["inspect", "integrity", path])).status).toBe(0);
 
-  const first = await ServerProcess.start(path, { port, main: releasedMain("feb387d") });
+  const released = await ServerProcess.start(path, { port, main: releasedMain(lastRelease) });
   await client.createTransfers([makeTransfer(10n ** 9n, 1n, 2n, 1n)]);
   expect(await debited(client)).toBe(batches * batch + 1);
   client.destroy();
-  await first.stop();
-  expect(first.log).not.toMatch(/replaying/);
+  await released.stop();
+  expect(released.log).not.toMatch(/replaying/);
 });
 
 test("--backup-spool bridges a restart for a backup that is away during the stop", async () => {
@@ -126,7 +126,7 @@ test("a second signal ends the final checkpoint, and the next start replays ever
 });
 
 test("closing an embedded ledger writes it too", async () => {
-  const path = freshDataFile({ args: ["--level-max=1"] });
+  const path = freshDataFile();
   const ledger = await openLedger(path);
   await load(ledger);
   await ledger.close();

@@ -34,7 +34,7 @@ test("a full cluster answers reads, says why writes wait, and resumes when two r
     return Number(payer!.debits_posted);
   };
   await Promise.all(replicas.map(start));
-  // At level 1, three batches fill these files. A full cluster is not raised, and no read would pass a write.
+  // The load must not fill the files before the raise, because a full cluster stays at the lowest level that serves.
   await untilLevel(cluster.ports, levelLatest.number);
 
   const writer = connect();

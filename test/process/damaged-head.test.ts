@@ -19,8 +19,7 @@ const layout = new DataFileLayout({
 });
 
 async function writeThenDamage(end: "kill" | "stop"): Promise<{ path: string; op: number }> {
-  // Later levels log pulses of their own, and the newest op must be the client's.
-  const path = freshDataFile({ args: ["--level-max=1"] });
+  const path = freshDataFile();
   const server = await ServerProcess.start(path);
   const client = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
   await client.createAccounts([makeAccount(1n)]);

@@ -1,14 +1,15 @@
-/** Format levels of single servers and embedded files, and what `status`, `inspect` and `restore` do with them. */
+/** Format levels of single servers and embedded files, and what `status`, `inspect`, `restore` and `resize` do with them. */
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
-import { releasedMain } from "../releases/released.ts";
+import { releasedModule } from "../releases/modules.ts";
+import { lastRelease, releasedLevel, releasedMain } from "../releases/released.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { assertIntact } from "../support/processes/file-damage.ts";
 import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
@@ -21,12 +22,13 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
-import { nightlyTest } from "../support/sweeps.ts";
 
 const latest = levelLatest.number;
+const old = releasedLevel[lastRelease];
+const held = [`--level-max=${old}`];
 let oldMain = "";
 beforeAll(() => {
-  oldMain = releasedMain("feb387d");
+  oldMain = releasedMain(lastRelease);
 });
 afterAll(cleanUp);
 
@@ -66,97 +68,141 @@ async function inspected(path: string): Promise<string> {
   return stdout;
 }
 
-nightlyTest(
-  "a single server moves between the releases until it is raised on request",
-  async () => {
-    const file = new Visits(freshDataFile({ args: ["--level-max=1"] }));
-    const { path } = file;
-    const staysAt = (level: number) =>
-      new RegExp(
-        ` primary .* ${level} +ready .*\\n.* level max ${level}, supports 1 to ${latest}$`,
-        "m",
-      );
-    const hint = new RegExp(`to raise it, restart with --level-max=${latest}`, "g");
-    await file.visit({ main: oldMain }, 1, 30);
-    const unraised = await file.visit({}, 1, 30);
-    expect(unraised.log.match(hint)).toHaveLength(1);
-    expect(unraised.status).toMatch(staysAt(1));
-    expect(await inspected(path)).toMatch(/^level +1\nopens with +every release$/m);
-    expect((await file.visit({ main: oldMain }, 1, 0)).status).toMatch(
-      / primary .* 1 +unknown .*\n.* level max 1, supports 1$/m,
-    );
+async function oldFile(): Promise<Visits> {
+  const file = new Visits(freshDataFile({ release: { name: lastRelease, main: oldMain } }));
+  await file.visit({ main: oldMain }, old, 30);
+  return file;
+}
 
-    // Few ops, so that only the journal has the raise.
-    const raising = await file.visit({ args: ["--level-max=2"] }, 2, 1);
-    expect(raising.log).toContain("stays at format level 2");
-    expect(raising.status).toMatch(staysAt(2));
-    const journaled = await levelsInFile(path);
-    expect(journaled).toMatchObject({ level: 2, checkpointLevel: 1, levelNeeded: 2 });
-    const text = await inspected(path);
-    expect(text).toContain(
-      `2 from op ${journaled.raiseOp} in the journal; the checkpoint has level 1`,
-    );
-    expect(text).toMatch(/^opens with +releases that support level 2$/m);
+const advice = `to raise it, restart with --level-max=${latest}`;
 
-    copyDataFile(path, `${path}.before`);
-    await expect(ServerProcess.start(path, { main: oldMain })).rejects.toThrow(
-      "The data file has format version 2, this program reads 1.",
-    );
-    execFileSync("cmp", [path, `${path}.before`]);
-
-    // A restored file keeps the raise, and the option does not take it back.
-    file.path = `${path}.restored`;
-    expect((await pacioliHere(["restore", `--from=${path}`, file.path])).status).toBe(0);
-    expect(await levelsInFile(file.path)).toEqual(journaled);
-    const args = ["--level-max=1", "--changed-accounts=8MiB"];
-    const lowered = await file.visit({ args }, 2, 50);
-    expect(lowered.log).toContain("a level is never lowered");
-    expect(await levelsInFile(file.path)).toEqual({
-      level: 2,
-      checkpointLevel: 2,
-      raiseOp: null,
-      levelNeeded: 2,
-      changedAccountsBytes: 8 * 2 ** 20,
-      levelMaxDefault: 1,
-    });
-    expect(await inspected(file.path)).toMatch(/^level +2\nchanged accounts +up to 8MiB$/m);
-
-    const last = await file.visit({ args: [`--level-max=${latest}`] }, latest, 50);
-    expect(last.log).not.toMatch(hint);
-    expect(await levelsInFile(file.path)).toMatchObject({
-      checkpointLevel: latest,
-      levelNeeded: latest,
-    });
-    await assertIntact([file.path]);
-  },
-);
-
-test("a new file gets the latest level at its first start, unless that start postpones it", async () => {
-  const file = new Visits(freshDataFile());
-  expect(await inspected(file.path)).toMatch(
-    new RegExp(`^starts with +--level-max=${latest}, unless`, "m"),
+test("a server's file moves between the releases while it is held back, and a plain start raises it", async () => {
+  const file = await oldFile();
+  const { path } = file;
+  const unraised = await file.visit({ args: held }, old, 30);
+  expect(unraised.log.split(advice)).toHaveLength(2);
+  expect(unraised.status).toMatch(
+    new RegExp(` primary .* ${old} +ready .*\\n.* level max ${old}, `),
   );
-  await file.visit({ args: ["--level-max=1"] }, 1, 1);
-  expect(await levelsInFile(file.path)).toMatchObject({ level: 1, levelNeeded: 1 });
-  await file.visit({}, latest, 1);
+  await file.visit({ main: oldMain }, old, 1);
+
+  // So few ops follow that only the journal has the raise.
+  expect((await file.visit({}, latest, 1)).log).not.toContain(advice);
+  const journaled = await levelsInFile(path);
+  expect(journaled).toMatchObject({ level: latest, checkpointLevel: old, levelNeeded: latest });
+  const text = await inspected(path);
+  expect(text).toContain(
+    `${latest} from op ${journaled.raiseOp} in the journal; the checkpoint has level ${old}`,
+  );
+  expect(text).toMatch(new RegExp(`^opens with +releases that support level ${latest}$`, "m"));
+
+  copyDataFile(path, `${path}.before`);
+  await expect(ServerProcess.start(path, { main: oldMain })).rejects.toThrow(
+    `The data file has format version ${latest}, this program reads 1 to ${old}.`,
+  );
+  execFileSync("cmp", [path, `${path}.before`]);
+
+  // A restored file keeps the raise, and the option does not take it back.
+  file.path = `${path}.restored`;
+  expect((await pacioliHere(["restore", `--from=${path}`, file.path])).status).toBe(0);
+  expect(await levelsInFile(file.path)).toEqual(journaled);
+  const lowered = await file.visit({ args: [...held, "--changed-accounts=8MiB"] }, latest, 50);
+  expect(lowered.log).toContain("a level is never lowered");
+  expect(await levelsInFile(file.path)).toEqual({
+    level: latest,
+    checkpointLevel: latest,
+    raiseOp: null,
+    levelNeeded: latest,
+    changedAccountsBytes: 8 * 2 ** 20,
+    levelMaxDefault: null,
+  });
+  expect(await inspected(file.path)).toMatch(/^changed accounts +up to 8MiB$/m);
+  await assertIntact([file.path]);
 });
 
-test("an embedded file is raised when it is new, or on request", async () => {
+test("a file remembers the --level-max of its formatting, also through a resize", async () => {
+  const file = new Visits(freshDataFile({ args: held }));
+  expect(await inspected(file.path)).toMatch(new RegExp(`^starts with +${held}, unless`, "m"));
+  expect((await file.visit({}, old, 1)).log).toContain(advice);
+  await file.visit({ main: oldMain }, old, 1);
+
+  const from = `--from=${file.path}`;
+  file.path += ".resized";
+  const resized = await pacioliHere(["resize", from, "--clients-max=32", file.path]);
+  expect(resized).toMatchObject({ status: 0 });
+  await file.visit({}, old, 1);
+  await file.visit({ main: oldMain }, old, 1);
+
+  const three = [0, 1, 2].map((replica) => `${file.path}.${replica}`);
+  copyDataFile(file.path, `${file.path}.copy`);
+  const grown = await pacioliHere([
+    "resize",
+    `--from=${file.path}.copy`,
+    "--replica-count=3",
+    ...three,
+  ]);
+  expect(grown).toMatchObject({ status: 0 });
+  for (const path of three)
+    expect(await levelsInFile(path)).toMatchObject({ levelNeeded: old, levelMaxDefault: old });
+
+  await file.visit({ args: [`--level-max=${latest}`] }, latest, 1);
+});
+
+// The last release wrote its own level into every single server's file, although nobody had asked for it.
+test("a cluster that a resize makes of the last release's file is not held back", async () => {
+  const { path } = await oldFile();
+  const three = [0, 1, 2].map((replica) => `${path}.${replica}`);
+  const grown = await pacioliHere(["resize", `--from=${path}`, "--replica-count=3", ...three]);
+  expect(grown).toMatchObject({ status: 0 });
+  for (const each of three)
+    expect(await levelsInFile(each)).toMatchObject({ levelNeeded: old, levelMaxDefault: null });
+});
+
+test("an embedded file is raised when it opens, unless levelMax holds it or was given at its creation", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
   const folder = temporaryFolder();
-  const levelAfter = async (name: string, paid: number, levelMax?: number): Promise<number> => {
-    const ledger = await openLedger(join(folder, name), { levelMax });
-    await pay(ledger, paid, 1);
+  const paid = new Map<string, number>();
+  async function levelAfter(name: string, open: typeof openLedger, levelMax?: number) {
+    const ledger = await open(join(folder, name), { levelMax });
+    paid.set(name, await pay(ledger, paid.get(name) ?? 0, 1));
     await ledger.close();
     return (await levelsInFile(join(folder, name))).levelNeeded;
-  };
-  expect(await levelAfter("new", 0)).toBe(latest);
-  expect(await levelAfter("held", 0, 1)).toBe(1);
-  expect(await levelAfter("held", 1)).toBe(1);
-  expect(await levelAfter("held", 2, 2)).toBe(2);
+  }
+  const openOld = releasedModule<{ openLedger: typeof openLedger }>(
+    lastRelease,
+    "embedded/index.js",
+  ).openLedger;
+  expect(await levelAfter("new", openLedger)).toBe(latest);
+  expect(warn).not.toHaveBeenCalledWith(expect.stringContaining("levelMax"), "PacioliWarning");
+
+  expect(await levelAfter("old", openOld)).toBe(old);
+  expect(await levelAfter("old", openLedger, old)).toBe(old);
+  expect(warn).toHaveBeenCalledWith(
+    expect.stringContaining(`open it with levelMax: ${latest}`),
+    "PacioliWarning",
+  );
+  expect(await levelAfter("old", openOld)).toBe(old);
+  expect(await levelAfter("old", openLedger)).toBe(latest);
+
+  expect(await levelAfter("held", openLedger, old)).toBe(old);
+  expect(await levelAfter("held", openLedger)).toBe(old);
+  expect(await levelAfter("held", openOld)).toBe(old);
+  expect(await levelAfter("held", openLedger, latest)).toBe(latest);
 });
 
-test.each([0, latest + 1, 1.5, "2"])("openLedger rejects levelMax %j", async (levelMax) => {
+test.each([0, latest + 1, 1.5, "9"])("openLedger rejects levelMax %j", async (levelMax) => {
   await expect(openLedger(":memory:", { levelMax: levelMax as number })).rejects.toThrow(
-    `levelMax must be a whole number from 1 to ${latest}`,
+    `levelMax must be a whole number from ${old} to ${latest}`,
   );
+});
+
+test("a level that is no longer served is refused with advice, and the file stays as it is", async () => {
+  const path = freshDataFile();
+  copyDataFile(path, `${path}.before`);
+  const text = `${old - 1} is below format level ${old}, the lowest that this release serves; remove the option`;
+  await expect(openLedger(path, { levelMax: old - 1 })).rejects.toThrow(`levelMax: ${text}`);
+  const started = ServerProcess.start(path, { args: [`--level-max=${old - 1}`] });
+  await expect(started).rejects.toThrow(`--level-max=${text}`);
+  execFileSync("cmp", [path, `${path}.before`]);
 });

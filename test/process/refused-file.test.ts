@@ -3,7 +3,7 @@ import { renameSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
 import { Refusal, refusalText } from "../../src/wal/refusal.ts";
 import { scrape, startWithMetrics } from "../monitoring/scrape.ts";
-import { releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, pacioli } from "../support/processes/server.ts";
@@ -48,7 +48,7 @@ test("status, a metric and inspect name the cause and the way out", async () => 
   expect((await jsonOf("status", at)).refusedFiles).toEqual([
     { replica: 2, cause: "replaced", reason: expect.stringContaining("run 'pacioli recover'") },
   ]);
-  const earlier = pacioli(["status", at], undefined, releasedMain("9fd79128"));
+  const earlier = pacioli(["status", at], undefined, releasedMain(lastRelease));
   expect(earlier.stdout).toContain("2 of 3 replicas answer");
   await cluster.stop();
 

@@ -1,7 +1,6 @@
 /** Quiet services keep their sessions while many times more short jobs come and go, and the primary fails. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import { createClient as createOfficialClient } from "tigerbeetle-node";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
@@ -9,11 +8,11 @@ import { createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import type { ClusterStatus } from "../../src/tools/status/judge.ts";
 import { serveHttp } from "../gateway/command.ts";
-import { releasedFolder, releasedLibrary } from "../releases/modules.ts";
+import { lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
-import { cleanUp, freshDataFile, mainScript, ServerProcess } from "../support/processes/server.ts";
-import { isNightly, nightlyTest } from "../support/sweeps.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { isNightly } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -69,11 +68,11 @@ async function runJobs(ports: readonly number[], count: number): Promise<void> {
 const status = async (addresses: string | number, ...args: string[]): Promise<string> =>
   (await pacioliHere(["status", `--addresses=${addresses}`, ...args])).stdout;
 
-async function primaryAt(level: number, cluster: ClusterProcesses): Promise<number> {
+async function primaryOf(cluster: ClusterProcesses): Promise<number> {
   let seen!: ClusterStatus;
   const isReady = async (): Promise<boolean> => {
     seen = JSON.parse(await status(cluster.addresses, "--json"));
-    return seen.healthy && seen.replicas.every((one) => one.level === level);
+    return seen.healthy && seen.replicas.every((one) => one.level === levelLatest.number);
   };
   await until(isReady, () => cluster.logs);
   return seen.leader!.replica;
@@ -82,10 +81,10 @@ async function primaryAt(level: number, cluster: ClusterProcesses): Promise<numb
 test(`quiet services survive ${jobs} short jobs, half of them killed, and a failover`, async () => {
   const cluster = await ClusterProcesses.start(3);
   const { ports } = cluster;
-  const primary = await primaryAt(levelLatest.number, cluster);
+  const primary = await primaryOf(cluster);
   const [ours, atFollower] = [connect(ports), connect([ports[(primary + 2) % 3]!])];
   const official = createOfficialClient(optionsFor(ports));
-  const released = releasedLibrary("6217dd75").createClient(optionsFor(ports));
+  const released = releasedLibrary(lastRelease).createClient(optionsFor(ports));
   const gateway = await serveHttp(["gateway", "--listen=0", `--addresses=${cluster.addresses}`]);
   await ours.createAccounts(accounts);
   await (await openBooks(ours)).define({
@@ -110,31 +109,6 @@ test(`quiet services survive ${jobs} short jobs, half of them killed, and a fail
   for (const client of [official, released]) client.destroy();
   await cluster.stop();
 });
-
-nightlyTest(
-  "followers of 0.4.0 follow the choice of a newer primary, and can take over",
-  async () => {
-    const release = {
-      name: "6217dd75",
-      main: join(releasedFolder("6217dd75"), "scripts", "pacioli.mjs"),
-    };
-    const cluster = await ClusterProcesses.format(3, { release });
-    const { addresses, ports } = cluster;
-    await Promise.all(
-      [mainScript, release.main, release.main].map((main, replica) =>
-        cluster.startReplica(replica, addresses, { main }),
-      ),
-    );
-    while ((await primaryAt(6, cluster)) !== 0)
-      await pacioliHere(["switchover", `--addresses=${addresses}`, "--to=0"]);
-    const service = connect(ports);
-    await service.createAccounts(accounts);
-    await runJobs(ports, 100);
-    await cluster.kill(0);
-    await service.createTransfers([payment(++lastId)]);
-    await cluster.stop();
-  },
-);
 
 test("`status` warns of connected clients, not of a full table, and `benchmark` evicts none in vain", async () => {
   const server = await ServerProcess.start(freshDataFile({ args: ["--clients-max=5"] }));

@@ -1,5 +1,5 @@
 /**
- * The life of one cluster under load, with a real released package:
+ * The life of one cluster under load, with the package of the last release:
  *
  *   all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ the release refuses the files
  *
@@ -12,7 +12,7 @@ import { deepStrictEqual, equal, match, ok } from "node:assert";
 import { execFileSync } from "node:child_process";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { type Release, releasedLevel } from "../releases/released.ts";
+import { lastRelease, releasedLevel, releasedMain } from "../releases/released.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
@@ -28,8 +28,6 @@ import { isNightly } from "../support/sweeps.ts";
 import { LastingRecords } from "./lasting-records.ts";
 
 export interface UpgradeOptions {
-  readonly release: Release;
-  readonly oldMain: string;
   readonly seed: number;
   /** With a standby, the run tries every reason to postpone the raise. Without one, it has a kill near the raise. */
   readonly standby: boolean;
@@ -52,20 +50,22 @@ export interface UpgradeSummary {
   readonly pauses: readonly Pause[];
 }
 
-/** What a member runs: the release, this build, or this build with `--level-max=1`. */
+/** What a member runs: the release, this build, or this build held at the release's level. */
 type Program = "old" | "new" | "held";
 
 const replicaCount = 3;
 const replicas = Array.from({ length: replicaCount }, (_, replica) => replica);
 const standby = replicaCount;
 const latest = levelLatest.number;
+const oldLevel = releasedLevel[lastRelease];
+const raises = oldLevel < latest;
 /** Between two requests of one client. */
 const pauseMs = 30;
 /** Shorter than a failover, so that the sessions show how long the cluster itself pauses. */
 const retryMs = 50;
 /** Members compare their levels once a second, so a raise that is due happens within this time. */
 const raiseWindowMs = 2200;
-/** feb387d may never finish a state sync under load. After this time, the clients slow down. */
+/** On a busy machine, a replica may not catch up under load. After this time, the clients slow down. */
 const calmAfterMs = 4000;
 /** A run that measures prints the logs after a pause of this length, so that its cause can be found. */
 const reportedPauseMs = 1500;
@@ -89,6 +89,7 @@ class UpgradeRun {
 
   constructor(
     private readonly options: UpgradeOptions,
+    private readonly oldMain: string,
     private readonly cluster: ClusterProcesses,
     private readonly probe: ClusterSession,
   ) {
@@ -106,7 +107,7 @@ class UpgradeRun {
     await this.connect();
     await this.stage(() => this.upgradeWithoutRaise());
     await this.stage(() => this.roll("return", () => "old"));
-    const upgradesAgain = this.raises || isNightly;
+    const upgradesAgain = raises || isNightly;
     if (upgradesAgain) {
       await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
       await this.stage(() => this.runRaised());
@@ -115,7 +116,7 @@ class UpgradeRun {
     await judge.verify(this.probe, true);
     deepStrictEqual([...this.leaders].sort(), ["new", "old"]);
     await this.checkFiles();
-    if (upgradesAgain) await (this.raises ? this.expectRefusal() : this.expectReturn());
+    if (upgradesAgain) await (raises ? this.expectRefusal() : this.expectReturn());
     const checkpointsCompared = this.checkpoints.compared;
     const { kills, pauses } = this;
     const { judged: requests, expired } = judge;
@@ -164,11 +165,11 @@ class UpgradeRun {
 
   private async upgradeWithoutRaise(): Promise<void> {
     const { options, random } = this;
-    if (options.measures) await this.crash(this.primary, `plain failover: ${options.release}`);
+    if (options.measures) await this.crash(this.primary, `plain failover: ${lastRelease}`);
     // The old standby postpones the raise; without one, a single replica with the option does.
-    const held = options.standby || !this.raises ? null : random.below(replicaCount);
+    const held = options.standby || !raises ? null : random.below(replicaCount);
     await this.roll("upgrade", (replica) => (replica === held ? "held" : "new"));
-    if (this.raises) await this.expectNoRaise();
+    if (raises) await this.expectNoRaise();
   }
 
   private async raiseWithStandby(): Promise<void> {
@@ -176,7 +177,7 @@ class UpgradeRun {
     for (const member of [standby, first, second]) await this.replace("upgrade", member, "new");
     await this.replace("upgrade", last, "held");
     await this.expectNoRaise();
-    // The standby has offered the latest level. Now that it is down, it might come back as feb387d.
+    // The standby has offered the latest level. Now that it is down, it might come back with the last release.
     await this.end(standby, "kill");
     await this.replace("restart", last, "new");
     await this.expectNoRaise();
@@ -234,11 +235,11 @@ class UpgradeRun {
     );
     ok(!(await opened), "the release does not open a raised file");
     equal((await refusing.untilEnded()).code, 1);
-    const level = releasedLevel[this.options.release];
-    const reads = level === 1 ? "1" : `1 to ${level}`;
     match(
       refusing.log,
-      new RegExp(`The data file has format version ${latest}, this program reads ${reads}\\.`),
+      new RegExp(
+        `The data file has format version ${latest}, this program reads 1 to ${oldLevel}\\.`,
+      ),
     );
     execFileSync("cmp", [file, `${file}.before`]);
   }
@@ -292,8 +293,8 @@ class UpgradeRun {
   }
 
   private async start(member: number, program: Program): Promise<void> {
-    const main = program === "old" ? this.options.oldMain : mainScript;
-    const args = program === "held" ? ["--level-max=1"] : [];
+    const main = program === "old" ? this.oldMain : mainScript;
+    const args = program === "held" ? [`--level-max=${oldLevel}`] : [];
     this.programs[member] = program;
     await this.cluster.startReplica(member, this.cluster.addresses, { main, args });
   }
@@ -361,9 +362,8 @@ class UpgradeRun {
       },
       () => "all replicas to tell their level",
     );
-    const level = releasedLevel[this.options.release];
-    deepStrictEqual(levels, [level, level, level]);
-    for (const file of files) equal(checkpointOf(file).fileVersion, level);
+    deepStrictEqual(levels, [oldLevel, oldLevel, oldLevel]);
+    for (const file of files) equal(checkpointOf(file).fileVersion, oldLevel);
   }
 
   private async measure(event: string, step: () => Promise<void>): Promise<void> {
@@ -385,10 +385,6 @@ class UpgradeRun {
     );
   }
 
-  private get raises(): boolean {
-    return releasedLevel[this.options.release] < latest;
-  }
-
   /** As clients have heard. */
   private get primary(): number {
     return Math.max(...[this.probe, ...this.sessions].map(({ view }) => view)) % replicaCount;
@@ -405,17 +401,18 @@ class UpgradeRun {
 }
 
 export async function upgradeRun(options: UpgradeOptions): Promise<UpgradeSummary> {
+  const oldMain = releasedMain(lastRelease);
   const cluster = await ClusterProcesses.start(replicaCount, {
-    release: { name: options.release, main: options.oldMain },
+    release: { name: lastRelease, main: oldMain },
     standbys: options.standby ? 1 : 0,
   });
   let probe: ClusterSession | null = null;
   let run: UpgradeRun | null = null;
   try {
     // A member that postpones the raise must not keep the release from reaching its own level.
-    await untilLevel(cluster.replicaPorts, releasedLevel[options.release]);
+    await untilLevel(cluster.replicaPorts, oldLevel);
     probe = await watched(ClusterSession.register(cluster.replicaPorts, retryMs), cluster.ports);
-    run = new UpgradeRun(options, cluster, probe);
+    run = new UpgradeRun(options, oldMain, cluster, probe);
     const summary = await watched(run.run(), cluster.ports);
     cluster.remove();
     return summary;

@@ -1,8 +1,8 @@
 // @module-tag nightly
 /**
- * Follows "Upgrading from 0.4.0" of the changelog under load: three replicas, a following backup, a gateway, a feed to
- * stdout and one to PostgreSQL. The steps replace the gateway and the feeds after the raise, so the old ones also work
- * at the new level. The operator forgets a second backup, for which the raise must wait.
+ * Upgrades from the last release under load: three replicas, a following backup, a gateway, a feed to stdout and one to
+ * PostgreSQL. The steps replace the gateway and the feeds after the raise, so the old ones also work at the new level.
+ * The operator forgets a second backup, for which the raise must wait.
  */
 import { existsSync } from "node:fs";
 import { afterAll, expect, onTestFinished, test } from "vitest";
@@ -12,7 +12,7 @@ import { chart } from "../books/shop.ts";
 import { allEvents, newPath, succeeds } from "../feeds/harness.ts";
 import { Postgres } from "../feeds/services.ts";
 import { releasedLibrary } from "../releases/modules.ts";
-import { releasedLevel, releasedMain } from "../releases/released.ts";
+import { lastRelease as release, releasedLevel, releasedMain } from "../releases/released.ts";
 import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { untilLevel } from "../support/processes/levels.ts";
 import { cleanUp, mainScript } from "../support/processes/server.ts";
@@ -29,12 +29,11 @@ import {
 
 afterAll(cleanUp);
 
-const release = "6217dd75";
 const oldMain = releasedMain(release);
 
 const service = (args: readonly string[]) => new Service(oldMain, (main) => run(main, ...args));
 
-test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a backup", async () => {
+test("a cluster of the last release upgrades while it serves, with a gateway, feeds and a backup", async () => {
   const postgres = await Postgres.create();
   onTestFinished(() => postgres.kill());
   const database = await postgres.connect();
@@ -91,7 +90,7 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   await succeeds(run(oldMain, "backup", "status", folder));
   const expectRetries = load.retries();
 
-  // Step 2: the backup. It gets enough files of 0.4.0 to join some.
+  // Step 2: the backup. It gets enough files of the last release to join some.
   await backup.child.until(() => filesOf(folder, "log").length >= 10);
   const oldFiles = filesOf(folder, "log");
   await backup.restart();
@@ -128,14 +127,6 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
     await untilAllWork();
   }
   load.callers["old"] = (await connect(ports)).books.post;
-
-  // Step 6: the new view.
-  const view = () => sql("select pg_get_viewdef('reversible_lines')");
-  const oldView = await view();
-  await sql("drop view reversible_lines");
-  await sqlFeed.restart();
-  await untilAllWork();
-  expect(await view()).not.toEqual(oldView);
 
   await expectRetries(Object.values(routes));
   await load.stop();
@@ -176,7 +167,7 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
     });
   }
 
-  // The way back: 0.4.0 serves a moment before the raise.
+  // The way back: the last release serves a moment before the raise.
   await withRestored([`--from=${folder}`, `--until=${beforeRaise}`], oldMain, async (restored) => {
     const kept = await entriesOf(restored);
     const keys = kept.map(({ key }) => key);

@@ -112,7 +112,7 @@ export class Checker {
   }
 
   private expire({ timestamp, expiries }: Pulse): void {
-    // From level 7, any op may end the holds of books, and leave plain ones to a pulse.
+    // Any op may end the holds of books, and leave plain ones to a pulse.
     if (expiries === 0) {
       expireHolds(this.model.books, timestamp, 0);
       return;

@@ -56,7 +56,7 @@ export class LargeCluster extends WatchedCluster {
 
   private run(replica: number, ...args: string[]): Program {
     const pacioli = this.commands[this.released.has(replica) ? "released" : "current"];
-    // Earlier releases reject --insecure, but ignore its variable.
+    // The last release rejects --insecure, but ignores its variable.
     const words = ["env", "PACIOLI_INSECURE=1", ...pacioli, ...args, this.fileOf(replica)];
     const command = this.network.on(replica, words);
     return new Program(this.watch, join(this.folder, `replica-${replica}.log`), command);

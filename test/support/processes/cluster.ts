@@ -1,6 +1,6 @@
 /**
- * Clusters of several server processes on this machine, each with a data file of its own. Options add standbys, TLS or an
- * earlier release, and faulty-network.ts adds links that fail.
+ * Clusters of several server processes on this machine, each with a data file of its own. Options add standbys, TLS or the
+ * last release, and faulty-network.ts adds links that fail.
  */
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
