@@ -20,6 +20,7 @@ import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { FileHandle } from "../../src/io/io.ts";
+import { zeroSector } from "../support/sector-image.ts";
 import type { IoLog, RecordedSync, RecordedWrite } from "./recording-io.ts";
 
 const fromBase = -1;
@@ -53,7 +54,7 @@ export class BaseImage {
     for (let at = 0; at < bytes.length; at += sectorSize) {
       const sector = bytes.subarray(at, at + sectorSize);
       const index = (fileAt + at) / sectorSize;
-      if (sector.every((byte) => byte === 0)) this.sectors.delete(index);
+      if (Buffer.compare(sector, zeroSector) === 0) this.sectors.delete(index);
       else this.sectors.set(index, sector.slice());
     }
   }
