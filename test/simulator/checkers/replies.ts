@@ -7,7 +7,8 @@
  * it, clients together see one order that agrees with real time.
  *
  * A read that skips the log repeats its parent as the context, and names the op whose state it shows. That op is at or
- * above every op that any reply, of a write or a read, had shown before the read was first sent.
+ * above every op that any reply, of a write or a read, had shown before the read was first sent. Below level 4,
+ * reads are ops. If such a read is repeated after the raise, it runs like a new one, but keeps the context of its op.
  *
  * A reply may arrive before the replica that sent it has finished the op (a group's replies go out
  * one by one). Such a reply waits until the op has been executed in the history; none may wait in
@@ -149,8 +150,16 @@ export class Replies {
     if (sent === undefined) this.fail(`the reply of op ${op} answers an unknown request`);
     this.checkHeader(bytes, sent);
     this.acknowledged = Math.max(this.acknowledged, op);
+    const logged = this.replay.find(checksum);
     if (isUnlogged(bytes, sent)) {
-      this.judgeUnlogged(bytes, sent, checksum);
+      if (logged.length > 0) this.fail(`${nameOf(sent)}, after op ${op}: it is in the log too`);
+      this.judgeUnlogged(bytes, sent);
+      return;
+    }
+    const isLoggedRead = reads.has(sent.operation) && logged.length > 0;
+    if (isLoggedRead && logged.every((executed) => executed.op < op) && this.timestamps.has(op)) {
+      this.counts.repeatedQueries += 1;
+      this.judgeUnlogged(bytes, sent);
       return;
     }
     const executed = this.findExecuted(checksum, bytes);
@@ -164,12 +173,11 @@ export class Replies {
     }
   }
 
-  private judgeUnlogged(bytes: Uint8Array, sent: Sent, checksum: string): void {
+  private judgeUnlogged(bytes: Uint8Array, sent: Sent): void {
     const { replay } = this;
     const op = opOf(bytes);
     const name = `${nameOf(sent)}, after op ${op}`;
     this.counts.unlogged += 1;
-    if (replay.find(checksum).length > 0) this.fail(`${name}: it is in the log too`);
     if (sent.previous !== 0 && !replay.windows.hasReached(sent.client, sent.previous, op))
       this.fail(`${name}: it has not waited for request ${sent.previous}`);
     const timestamp = new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(

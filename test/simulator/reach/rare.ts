@@ -35,7 +35,7 @@ export const rare: Readonly<Record<string, string>> = {
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
   "a quorum lacks a prepare, and waits for the other replicas":
     "test/consensus/without-vote.test.ts",
-  // Only at level 6 exactly, where few seeds with books stay.
+  // Only at level 6 exactly, which few old logs with books have.
   "books: side below level 7": "test/books/guard-sides.test.ts",
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
     "test/ledger/status-codes.test.ts",
