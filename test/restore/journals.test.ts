@@ -39,7 +39,8 @@ function rewrite({ io }: Node, change: (words: Uint32Array) => void): void {
 }
 
 test("a syncing replica's journal continues the checkpoint of one that lags", async () => {
-  const [cluster, primary, syncing, away] = begin();
+  // The op that it misses must precede the first checkpoint.
+  const [cluster, primary, syncing, away] = begin(3, roomy);
   const missed = primary.replica.op + 1;
   cluster.loses = (_, to, bytes) =>
     to === syncing.index && (commandOf(bytes) === Command.block || isPrepare(bytes, missed));
