@@ -207,7 +207,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The data file of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit."
-          action: Raise the format level (upgrades.md). At the highest level, plan a new ledger (limits.md).
+          action: Plan a new ledger (limits.md).
 
       - alert: PacioliBooksNearLimit
         expr: >-
@@ -217,7 +217,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The books or charts of cluster {{ $labels.cluster }} are at {{ $value | humanizePercentage }} of their limit."
-          action: Raise the format level (upgrades.md). At the highest level, keep further tenants as branches of one book.
+          action: Keep further tenants as branches of one book, or in another ledger.
 
       - alert: PacioliSlowDisk
         expr: histogram_quantile(0.99, rate(pacioli_journal_write_duration_seconds_bucket[5m])) > 0.25

@@ -1,4 +1,5 @@
-// Lists the entries that passed a guard or an upTo which format level 7 would have applied to them. It only reads.
+// Lists the entries that passed a guard or an upTo which format level 7 would have applied to them. It books nothing.
+// Run it on a copy: opening a file raises its format level, and earlier releases then cannot open it.
 // Usage: node passed-guards.mjs FILE BOOK [NAME=SIDE…]
 // A file's default book is "main". For a cluster, restore a backup to a file, or give openBooks a client below.
 // sellers=credit says that the branches at and below "sellers" were meant to count credits as positive.
