@@ -184,14 +184,16 @@ function SharedLimit({ book, account }: { book: Book; account: NamedAccount }) {
 const hasSettings = ({ rules }: Book, name: string): boolean =>
   rules.of(name) !== null || (rules.shared.sideOf(name) !== null && rules.hasBelow(name));
 
-/** The highest name above this one that has `frozenBelow`. */
+/** The highest name above this one that freezes the accounts below it. */
 async function frozenAbove(get: Get, book: Book, name: string): Promise<string | undefined> {
   const above = await Promise.all(
     Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index))
       .filter((each) => hasSettings(book, each))
       .map((each) => get<NamedAccount>(book.path("accounts", each))),
   );
-  return above.find(({ frozenBelow }) => frozenBelow)?.name;
+  return above.find(
+    ({ frozen, frozenBelow, exact }) => frozenBelow || (frozen && !exact?.includes("frozen")),
+  )?.name;
 }
 
 export function Account({ book }: { book: Book }) {
@@ -247,7 +249,14 @@ export function Account({ book }: { book: Book }) {
             {single === false && balance.value?.side && (
               <>· {capital(balance.value.side)}s count as positive </>
             )}
-            {account?.frozen && <Badge tone="bad" text="frozen" />}{" "}
+            {account?.frozen && (
+              <Badge
+                tone="bad"
+                text={
+                  single === false && account.exact?.includes("frozen") ? "frozen alone" : "frozen"
+                }
+              />
+            )}{" "}
             {account?.frozenBelow && <Badge tone="bad" text="frozen with all below" />}{" "}
             {frozenBy && (
               <>

@@ -22,7 +22,7 @@
   X(record_content_words, 15)                                                                                        \
   X(account_plain_row, 4) X(account_posting, 6) X(account_version, 8) X(account_tree, 10) X(account_min, 12)         \
   X(account_max, 16) X(account_flags, 20) X(account_type, 21) X(account_currency, 22) X(account_chart_version, 23)   \
-  X(account_last_day, 24) X(account_freezes, 25) X(account_frozen_bytes, 26) X(flag_frozen, 4)                       \
+  X(account_last_day, 24) X(account_freezes, 25) X(account_frozen_bytes, 26) X(flag_frozen, 4) X(flag_summed, 16)    \
   X(posting_day, 0) X(posting_flags, 1) X(posting_account, 2) X(posting_entry, 4) X(posting_time, 6)                 \
   X(posting_previous, 8) X(posting_tree, 10) X(posting_debit, 12) X(posting_credit, 16) X(posting_held, 20)          \
   X(posting_debits, 24) X(posting_credits, 28) X(flag_posts, 1) X(flag_opens_day, 2)                               \

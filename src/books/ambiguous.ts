@@ -7,7 +7,7 @@
  *
  * Invariant: the table's type comes from `Books`, so a new method or optional field does not compile until it is decided.
  */
-import { isObject, type Rule, type Settings, type SharedRule } from "../protocol/books/chart.ts";
+import { isObject, type NewSettings, type Rule, type SharedRule } from "../protocol/books/chart.ts";
 import { bookLimits } from "../protocol/books/format.ts";
 import type { Refused } from "../protocol/books/refused.ts";
 import type { Expectation, NewEntry, NewLine } from "../protocol/books/values.ts";
@@ -105,7 +105,7 @@ type Table = { readonly [Method in keyof Books]: Decisions<LastOf<Parameters<Boo
   readonly "a rule": Decisions<Partial<Rule>>;
   readonly "a shared rule": Decisions<Partial<SharedRule>>;
   readonly "the shared limits": Decisions<SharedInForce>;
-  readonly "the settings": Decisions<Settings>;
+  readonly "the settings": Decisions<NewSettings>;
   readonly "a lock": Decisions<Parameters<Books["lock"]>[0]>;
 };
 
@@ -160,6 +160,7 @@ export const decisions: Table = {
     upTo: ofGuard("moves the whole amount, whatever the balance"),
     floor: { ...ofGuard("lets the balance fall to zero"), matters: ({ upTo }) => upTo != null },
     side: isAsOmitted,
+    exact: isFalse,
     memo: isDetail,
   },
   "a hold": { seconds: ofEntry("holds the money without a deadline") },
@@ -191,6 +192,7 @@ export const decisions: Table = {
     tags: isKept,
     frozen: isKept,
     frozenBelow: isKept,
+    exact: isFalse,
     shared: isRemoval,
   },
   "a lock": { reopen: isNarrower },

@@ -18,13 +18,16 @@ import { Strictness } from "./warnings.ts";
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
 export type { AccountType } from "../protocol/books/account-types.ts";
 export type {
+  BranchField,
   Chart,
   Limit,
   LimitPart,
+  NewSettings,
   Rule,
   Settings,
   SharedLimits,
   SharedRule,
+  StoredSettings,
 } from "../protocol/books/chart.ts";
 export { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 export * from "../protocol/books/values.ts";

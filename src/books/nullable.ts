@@ -4,7 +4,7 @@
  * Invariant: only parameters have these types. Results, and a program's own `NewEntry` or filter, never hold such a `null`.
  */
 
-import type { Settings } from "../protocol/books/chart.ts";
+import type { NewSettings } from "../protocol/books/chart.ts";
 import type { Expectation, Names, NewEntry, NewLine } from "../protocol/books/values.ts";
 
 /** `T`, in which each optional field may also be `null`. */
@@ -22,6 +22,6 @@ export interface NullableEntry<N extends Names = Names>
 }
 
 /** `Settings` in which `null` leaves a field or tag unset, except that it removes a `title`, `min`, `max` or `shared`. */
-export interface NullableSettings extends Nullable<Omit<Settings, "tags">> {
+export interface NullableSettings extends Nullable<Omit<NewSettings, "tags">> {
   tags?: NullableEntry["tags"];
 }

@@ -694,6 +694,30 @@ test("the kernel opens a name once, and only if that has a rule and no settings"
   pair.compare();
 });
 
+test("the kernel keeps a limited name until an account opens below it, and gets it back without the limit", () => {
+  const pair = openPair();
+  const update = (name: string, settings: object) => {
+    const version = pair.rig.model.byName.get("main")!.settings.get(name)?.length ?? 0;
+    const content = [version, ...text(name), ...text(JSON.stringify(settings))];
+    expect(pair.rig.send(change, { kind: Kind.settings, content })).toEqual(["ok"]);
+  };
+  const byKernel = (...names: string[]) =>
+    pair.post(names.map((name) => pair.entry(move(name, "b"))));
+  update("a", { max: "6" });
+  byKernel("a");
+  update("frozen", { frozen: true });
+  expect(byKernel("a", "new:1", "new:2")).toEqual([["ok", "ok", "ok"], 3]);
+  expect(byKernel("frozen:new")).toEqual([["account_frozen"], 0]);
+  expect(byKernel("a", "a:x", "a", "a:x", "a")).toEqual([
+    ["ok", "ok", "ok", "ok", "above_maximum"],
+    1,
+  ]);
+  update("a", {});
+  expect(byKernel("a", "a:x")).toEqual([["ok", "ok"], 0]);
+  expect(byKernel("a", "a:x", "a:y")).toEqual([["ok", "ok", "ok"], 3]);
+  pair.compare();
+});
+
 test("the twin opens the accounts of a request's further rules", () => {
   const names = times(70, (index) => `r${index}`);
   const rules = ["a", "b", ...names].map((name) => [name, { type: "asset" }]);

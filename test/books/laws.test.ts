@@ -267,6 +267,7 @@ const event = fc.record({
   kind: fc.constantFrom(
     ...(["post", "hold", "hold", "hold", "divert", "divert", "hold anew", "sleep"] as const),
     ...(["capture", "release", "capture-part", "release-part", "increase"] as const),
+    "freeze or thaw" as const,
   ),
   flows: fc.array(flow, { minLength: 1, maxLength: 2 }),
   hold: index,
@@ -303,12 +304,16 @@ class Firm {
   private holds: Hold[] = [];
   private keys = 0;
   private isLimited = false;
+  private isFrozen = false;
   refusals = 0;
+  frozenRefusals = 0;
 
   constructor(
     private readonly books: Books,
     private readonly world: FirmWorld,
     private readonly clock: { ms: number },
+    /** The limit comes from `update`, and not from the chart's `shared`. */
+    private readonly byUpdate: boolean,
   ) {}
 
   private get leavesByDebit(): boolean {
@@ -317,8 +322,10 @@ class Firm {
 
   async limit(): Promise<void> {
     const { side, bound, most } = this.world;
-    const limit = { side, [bound]: `${bound === "max" ? most : -most}` };
-    await this.books.define({ shared: { "firm:*": limit, "firm:*:*": { side } } });
+    const limit = { [bound]: `${bound === "max" ? most : -most}` };
+    const ofFirm = { side, ...(!this.byUpdate && limit) };
+    await this.books.define({ shared: { "firm:*": ofFirm, "firm:*:*": { side } } });
+    if (this.byUpdate) await this.books.update("firm:acme", limit);
     this.isLimited = true;
   }
 
@@ -339,6 +346,11 @@ class Firm {
 
   async live({ kind, flows: drawn, hold: at, forces }: Event): Promise<void> {
     const { clock } = this;
+    if (kind === "freeze or thaw") {
+      this.isFrozen = !this.isFrozen;
+      await this.books.update("firm:acme:a", { frozen: this.isFrozen });
+      return;
+    }
     if (kind === "sleep") {
       clock.ms += 40_000;
       this.holds = this.holds.filter(({ untilMs }) => untilMs > clock.ms);
@@ -362,6 +374,16 @@ class Firm {
     } as NewEntry;
     const key = `${++this.keys}`;
     const before = await this.gone();
+    const lines = kind === "capture" ? this.linesOf(hold!.flows) : (entry.lines ?? []);
+    const meetsFreeze =
+      this.isFrozen &&
+      kind !== "release-part" &&
+      lines.some(({ debit, credit, amount }) => units(amount) > 0 && /:a:/.test(debit + credit));
+    if (meetsFreeze) {
+      await expect(this.books.post(key, entry)).rejects.toMatchObject({ code: "account_frozen" });
+      this.frozenRefusals += 1;
+      return;
+    }
     try {
       await this.books.post(key, entry);
     } catch (error) {
@@ -414,30 +436,42 @@ class Firm {
   }
 }
 
-test("no order of events passes a shared limit without force, what is granted stays so, and sums equal their accounts", async () => {
-  const clock = { ms: Date.parse("2027-03-01T10:00:00Z") };
-  const ledger = await openLedger(":memory:", { now: () => clock.ms });
-  onTestFinished(() => ledger.close());
-  let [count, refusals] = [0, 0];
-  const property = fc.asyncProperty(firms, async (world) => {
-    const accounts = Object.fromEntries(world.types.map((type, at) => [cards[at], { type }]));
-    const chart = {
-      zone: "UTC",
-      currencies: { EUR: 0 },
-      accounts: { ...accounts, bank: { type: "asset" as const } },
-    };
-    const books = (await openBooks(ledger, { book: `book-${++count}`, chart })) as Books;
-    const firm = new Firm(books, world, clock);
-    for (const each of world.history) await firm.live(each);
-    await firm.limit();
-    await firm.checkSums();
-    for (const each of world.events) {
-      await firm.live(each);
-      if (each.kind === "sleep") await firm.checkSums();
-    }
-    await firm.checkSums();
-    refusals += firm.refusals;
-  });
-  await fc.assert(property, { seed: 93, numRuns: isNightly ? 1500 : 100, endOnFailure: true });
-  expect(refusals).toBeGreaterThan(count);
-});
+test.each([
+  ["a shared limit", false],
+  ["a limit from update", true],
+])(
+  "no order of events passes %s or a freeze above without force, what is granted stays so, and sums equal their accounts",
+  async (_, byUpdate) => {
+    const clock = { ms: Date.parse("2027-03-01T10:00:00Z") };
+    const ledger = await openLedger(":memory:", { now: () => clock.ms });
+    onTestFinished(() => ledger.close());
+    let [count, refusals, frozenRefusals] = [0, 0, 0];
+    const property = fc.asyncProperty(firms, async (world) => {
+      const accounts = Object.fromEntries(world.types.map((type, at) => [cards[at], { type }]));
+      const chart = {
+        zone: "UTC",
+        currencies: { EUR: 0 },
+        accounts: {
+          ...accounts,
+          "firm:acme": { type: world.side === "debit" ? "asset" : "liability" } as const,
+          bank: { type: "asset" as const },
+        },
+      };
+      const books = (await openBooks(ledger, { book: `book-${++count}`, chart })) as Books;
+      const firm = new Firm(books, world, clock, byUpdate);
+      for (const each of world.history) await firm.live(each);
+      await firm.limit();
+      await firm.checkSums();
+      for (const each of world.events) {
+        await firm.live(each);
+        if (each.kind === "sleep") await firm.checkSums();
+      }
+      await firm.checkSums();
+      refusals += firm.refusals;
+      frozenRefusals += firm.frozenRefusals;
+    });
+    await fc.assert(property, { seed: 93, numRuns: isNightly ? 1500 : 100, endOnFailure: true });
+    expect(refusals).toBeGreaterThan(count);
+    expect(frozenRefusals).toBeGreaterThan(count);
+  },
+);

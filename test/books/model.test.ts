@@ -1,7 +1,7 @@
 /** Random requests to books on the storage engine, with restarts. The ledger and the library must equal the model. */
 import { expect, test } from "vitest";
 import type { Books, List, Report, ReportKind } from "../../src/books/index.ts";
-import { idAt, sharedSituations, situations } from "../reference/books/books.ts";
+import { branchSituations, idAt, sharedSituations, situations } from "../reference/books/books.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
 import {
@@ -271,6 +271,28 @@ test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
     rig.compareAll();
     expect(missing()).toEqual([]);
     expect(restarts).toBeGreaterThan(2);
+  },
+);
+
+test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
+  "freezes, limits and upTo come to cover their branches in live books, from seed %i",
+  sweep,
+  (seed) => {
+    const rig = new Rig(seed, { twin: true, level: 8 });
+    const { seen } = rig.model;
+    // Both must write the same checkpoints, so the kernel's rows are compared with those of its twin.
+    rig.dropKernelOfTwin();
+    createAccounts(rig, 1n, 2n);
+    for (let steps = 0; steps < 150; steps += 1) step(rig);
+    rig.raise(9);
+    const missing = () => branchSituations.filter((what) => !seen.has(what));
+    // Some seeds need more requests to reach every situation.
+    for (let steps = 1; steps < (missing().length > 0 ? 4000 : 600); steps += 1) {
+      step(rig);
+      if (steps % 200 === 0) rig.restart();
+    }
+    rig.compareAll();
+    expect(missing()).toEqual([]);
   },
 );
 

@@ -251,7 +251,9 @@ test("a frozen branch refuses old and new accounts below it, also after a restar
   const names = [ada, promo, `${ada}:new:deep`, `${ada}m`];
   const codes = () => Promise.all(names.map((name) => codeOf(pay(name))));
   expect(await codes()).toEqual([...Array(3).fill("account_frozen"), "ok"]);
-  await expect(pay(promo)).rejects.toThrow(`${promo} is frozen, because ${ada} has frozenBelow`);
+  await expect(pay(promo)).rejects.toThrow(
+    `${promo} is frozen, because ${ada} has frozen or frozenBelow`,
+  );
   await books.update(ada, { frozenBelow: false });
   expect(await codes()).toEqual(Array(4).fill("ok"));
 });

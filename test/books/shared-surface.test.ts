@@ -179,12 +179,11 @@ test.each([
 
 test.each([
   [{ min: "0", max: "1000" }, []],
-  [{}, ["PACIOLI_LIMIT_ON_PARENT", "PACIOLI_UP_TO_ON_PARENT"]],
+  [{}, ["PACIOLI_LIMIT_ON_PARENT"]],
 ])("a branch with the shared limits %j has the traps %j", async (limits, codes) => {
   const { books, warnings } = await open({ "credit:*": { side: "debit", ...limits } });
   await books.post("card", { lines: [line(ada, "bank", 5), line("credit:b:c", "bank", 5)] });
-  await books.update("credit:b", { max: "10" });
-  await books.post("sweep", { lines: [{ ...line("bank", acme, "all USD"), upTo: acme }] });
+  await books.define({ accounts: { "credit:b": { type: "asset", max: "10" } } });
   // Looks have a second, which a busy machine may exceed.
   vi.useFakeTimers({ toFake: ["setTimeout"] });
   await books.close().finally(() => vi.useRealTimers());

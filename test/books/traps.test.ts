@@ -100,12 +100,10 @@ const ways: [string, (books: Books, entry: NewEntry) => Promise<unknown>][] = [
 
 const onParent =
   /^PACIOLI_LIMIT_ON_PARENT .* max of credit:acme binds nothing.* credit:acme:ada; .*`shared`/;
-const onUpTo = /^PACIOLI_UP_TO_ON_PARENT .* upTo sellers:bob .* sellers:bob:disputes; /;
 const onNothing = /^PACIOLI_GUARD_ON_NOTHING .* guard on credit:Acme cannot apply/;
 const onBounce =
   /^PACIOLI_REFUND_IGNORES_BOUNCE .*"trap" .* of "order".* reverse "bounce" \(80.00 USD\)$/;
 const card = { lines: [line("credit:acme:ada", "bank", 10)] };
-const payout = { lines: [{ ...line("sellers:bob", "bank", "all USD"), upTo: "sellers:bob" }] };
 const misspelt = { ...card, expect: [{ account: "credit:Acme", max: "1 USD" }] };
 const refund = (amount: number, memo?: string) => ({
   reverses: "order",
@@ -128,12 +126,11 @@ async function bounceChair(books: Books): Promise<void> {
 
 test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
   const limit = async (books: Books) => {
-    await books.update("credit:acme", { max: "1" });
+    await books.define({ accounts: { "credit:acme": { ...asset, max: "1" } } });
     await lookNow(books);
   };
   for (const [prepare, entry, pattern] of [
     [limit, card, onParent],
-    [oweBelow, payout, onUpTo],
     [async () => {}, misspelt, onNothing],
     [bounceChair, refund(80, "Chair"), onBounce],
   ] as const) {
@@ -183,20 +180,6 @@ test.each<[string, Accounts, boolean]>([
   await expectWarning(after.books, warns ? onParent : null);
 });
 
-test("an update warns if accounts below exist, unless its limit binds the name's own postings", async () => {
-  const { books } = await open();
-  for (const account of ["credit:acme:ada", "credit:own:ada", "credit:own"])
-    await spend(books, account);
-  for (const account of ["credit:own", "credit:new", "credit:acme:ada"])
-    await books.update(account, { max: "50" });
-  await books.update("credit:acme", { max: null, title: "Acme" });
-  await books.update("credit:acme", { max: "1" }, { dryRun: true });
-  await lookNow(books);
-  expect(warnings).toEqual([]);
-  await books.update("credit:acme", { max: "1" });
-  await expectWarning(books, onParent);
-});
-
 const guarded = (guard: object) => ({ ...card, expect: [{ account: "credit:acme", ...guard }] });
 
 test.each<[string, NewEntry, RegExp | null]>([
@@ -206,45 +189,11 @@ test.each<[string, NewEntry, RegExp | null]>([
   ["a misspelt guard of zero", guarded({ account: "credit:Acme", max: "0 USD" }), onNothing],
   ["a guard in another currency", guarded({ max: "1 EUR" }), /no account in EUR/],
   ["an exact guard on a parent", guarded({ max: "1 USD", exact: true }), /omit exact/],
-  ["upTo and a guard", { ...payout, expect: [{ account: "sellers:bob", min: "-30 USD" }] }, null],
-  [
-    "upTo and an exact guard",
-    { ...payout, expect: [{ account: "sellers:bob", min: "0 USD", exact: true }] },
-    null,
-  ],
-  [
-    "upTo within the branch",
-    { lines: [{ ...payout.lines[0]!, credit: "sellers:bob:kept" }] },
-    null,
-  ],
-  [
-    "upTo after a line on the account below",
-    { lines: [line("bank", "sellers:bob:disputes", 1), ...payout.lines] },
-    null,
-  ],
-  [
-    "upTo on the credit account",
-    { lines: [{ ...line("sales", "credit:x", 1), upTo: "credit:x" }] },
-    /credit:x:y;/,
-  ],
 ])("an entry with %s", async (_, entry, pattern) => {
   const { books } = await open();
   await oweBelow(books);
-  await spend(books, "credit:x:y");
   await books.post("trap", entry);
   await expectWarning(books, pattern);
-});
-
-test("upTo warns only once an account below has something to leave out", async () => {
-  const { books } = await open();
-  await oweBelow(books);
-  await move(books, "bank", "sellers:bob:disputes", 30);
-  await books.post("first", payout);
-  await lookNow(books);
-  expect(warnings).toEqual([]);
-  await books.post("held", { hold: {}, lines: [line("sellers:bob:disputes", "bank", 1)] });
-  await books.post("second", payout, { dryRun: true });
-  await expectWarning(books, onUpTo);
 });
 
 test.each<[string, Record<string, NewEntry>, boolean]>([
@@ -303,8 +252,14 @@ test("ordinary entries and replays cause no look, and many doubts share one requ
   expect(vi.getTimerCount()).toBe(0);
   const entries = Array.from({ length: 3000 }, (_, at) => ({
     key: `${at}`,
-    entry: { lines: [{ ...line(`sellers:${at}`, "bank", 1), upTo: `sellers:${at}` }] },
+    entry: guarded({ account: `sellers:${at}`, min: "0 USD" }),
   }));
+  await ofTools.postMany(
+    entries.map(({ key }) => ({
+      key: `open ${key}`,
+      entry: { lines: [line("bank", `sellers:${key}`, 1)] },
+    })),
+  );
   await books.postMany(entries);
   expect(world.aside).toBe(0);
   await expectWarning(books, null);
@@ -327,8 +282,9 @@ test("a client stops looking when its budget is spent", async () => {
   const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
   onTestFinished(() => clock.mockRestore());
   const { books, world } = await open();
+  await oweBelow(books);
   for (let at = 0; at < 260; at += 1) {
-    await books.post(`${at}`, payout);
+    await books.post(`${at}`, guarded({ account: "sellers:bob", min: "1 USD" }));
     await lookNow(books);
   }
   expect(world.aside).toBe(231);

@@ -149,6 +149,16 @@ test("update keeps the tags and limits that it does not name", async () => {
   expect((await command(`post x ${move("bank", bob, 1)}`)).stderr).toContain("is frozen");
 });
 
+test("update --exact spares the accounts below, and a dry run of define says so", async () => {
+  await change(`post first ${move("bank", `${ada}:cash`, 1)}`);
+  await change(`update ${ada} --frozen=on --exact`);
+  await change(`post second ${move("bank", `${ada}:cash`, 1)}`);
+  const { missBelow } = await books.define({}, { dryRun: true });
+  expect(missBelow).toEqual([{ account: ada, fields: ["frozen"] }]);
+  await change(`update ${ada} --frozen=on`);
+  expect((await command(`post x ${move("bank", `${ada}:cash`, 1)}`)).stderr).toContain("is frozen");
+});
+
 test("updates at the same time keep each other's tags and limits", async () => {
   const changes = ["--tag=a=1 --max='9 USD'", "--tag=b=2 --max='8 JPY'", "--tag=c=3", "--tag=d=4"];
   const results = await Promise.all(changes.map((text) => command(`update ${ada} ${text}`)));

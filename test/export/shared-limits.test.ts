@@ -193,3 +193,65 @@ test("the dry run of a journal adds its rows to the sums, with holds and a branc
     expect.stringContaining("8 credit:acme:a would have -6.00 USD"),
   ]);
 });
+
+test("the dry run of a journal adds its rows to a branch that update has limited", async () => {
+  const { books } = await openFirm();
+  await books.post("held", { ...spend(1, 100), hold: {} });
+  await books.update("credit:acme", { max: "1000" });
+  await books.update("credit:alone", { max: "1", exact: true });
+  const rows = [
+    "acme:a,network,400",
+    "alone:a,network,9",
+    "acme,network,201",
+    "acme:b,network,200",
+  ];
+  const path = newPath("csv");
+  const text = rows.map((row) => `2024-02-01,credit:${row}\n`).join("");
+  writeFileSync(path, `date,debit,credit,amount\n${text}`);
+  const { problems, booked } = await importJournal(books, path, { currency: "USD" });
+  expect([booked, ...problems.map((each) => `${each.line} ${each.message}`)]).toEqual([
+    0,
+    expect.stringContaining("4 credit:acme would reach 1001.00 USD"),
+  ]);
+});
+
+test("an import keeps which settings cover their branch, and the amounts of upTo", async () => {
+  const { ledger, books } = await openFirm();
+  await books.update("credit:acme", { max: "1", frozen: true, exact: true });
+  await books.post("below", spend(1, 100));
+  await books.update("credit:acme", { max: "1000" });
+  await books.post("debt", {
+    lines: [line("credit:b", "network", 9), line("network", "credit:b:c", 4)],
+  });
+  const repay = { ...line("network", "credit:b", "all USD"), upTo: "credit:b" };
+  await books.post("covered", { lines: [repay] });
+  await books.post("exact", { lines: [{ ...repay, exact: true }] });
+  const target = await emptyLedger();
+  const file = await checkBooks(await saved(ledger));
+  await writeBooks(senderOf(target)!, file);
+  // A repetition compares the records with the file.
+  await writeBooks(senderOf(target)!, file);
+  const copy = await openBooks(target);
+  expect(await copy.account("credit:acme")).toMatchObject({ max: "1000", exact: ["frozen"] });
+  await expectRoom(copy, 600);
+  const entries = await Promise.all(["covered", "exact"].map((key) => copy.entry(key)));
+  expect(entries.map((each) => each!.lines[0]!.amount)).toEqual(["5.00 USD", "4.00 USD"]);
+});
+
+test.each([null, 0, 1])(
+  "resubmit lets a limit cover its branch without line %s",
+  async (dropped) => {
+    const { books, resubmit, drop } = await laterRecords(async (books) => {
+      await books.update("credit:acme", { title: "Acme" });
+      await books.update("credit:acme", { max: "500" });
+      await books.update("credit:acme", { max: "1000" });
+      await books.update("credit:acme", { title: "Acme Inc." });
+    });
+    if (dropped !== null) drop(dropped);
+    await resubmit();
+    const records = await all(books.records());
+    await resubmit();
+    expect(await all(books.records())).toEqual(records);
+    await expectRoom(books, 700);
+  },
+);

@@ -171,6 +171,20 @@ test("a hold changes in parts, and a release needs no empty list", async () => {
   expect(await balance()).toMatchObject({ posted: "20.00 USD", incoming: "0.00 USD" });
 });
 
+test("exact settings come back as a list, which keeps them exact", async () => {
+  const { api, book } = await shop();
+  const account = `${book}/accounts/${ada}`;
+  const gift = async (key: string) =>
+    (await api.put(`${book}/entries/${key}`, { lines: [line("bank", `${ada}:new`, 1)] })).outcome;
+  await api.send("PATCH", account, { frozen: true, exact: true });
+  const { body } = await api.get(account);
+  expect(body.exact).toEqual(["frozen"]);
+  await api.send("PATCH", account, { ...body, title: "Ada" });
+  expect(await gift("first")).toBe("201");
+  await api.send("PATCH", account, { frozen: true, exact: null });
+  expect(await gift("second")).toBe("422 account_frozen");
+});
+
 test("the ledger works out amounts, and a frozen branch refuses them", async () => {
   const { api, book } = await shop();
   const put = (key: string, ...lines: object[]) => api.put(`${book}/entries/${key}`, { lines });

@@ -45,6 +45,38 @@ test("an undo keeps a limit from its old moment on, and drops what it now refuse
   expect(status).toBe(0);
 });
 
+test("an undo keeps which limits cover their branch, and inspect compares their sums", async () => {
+  const { ledger, books } = await openShop(fresh());
+  await books.post("wrong", { lines: [line("bank", `${ada}:savings`, 200), ...topUps(3)] });
+  await books.post("debt", {
+    lines: [line(`${ada}:loan`, fees, 40)],
+    force: [{ account: `${ada}:loan`, past: ["limits"] }],
+  });
+  await books.update(ada, { min: "50", exact: true });
+  await pay(books, "before", 20);
+  await books.update(ada, { min: "50" });
+  await pay(books, "after", 10);
+  for (const max of ["1000", null]) await books.update(bob, { max });
+
+  const undone = await undo(ledger, "key\nwrong");
+  expect(undone.changes).toEqual(["removed wrong", "now_fails after below_minimum"]);
+  const { status, stdout } = await integrityOf(undone.books, undone.ledger, undone.path);
+  expect(stdout).toContain("1 sums compared with their accounts");
+  expect(status).toBe(0);
+});
+
+test("inspect names the sum of a name that misses an entry", async () => {
+  const path = fresh();
+  const { ledger, books } = await openShop(path);
+  await books.post("first", { lines: topUps(2) });
+  await books.update(bob, { max: "1000" });
+  vi.spyOn(DraftSums.prototype, "write").mockImplementationOnce(() => {});
+  onTestFinished(() => void vi.restoreAllMocks());
+  const { status, stdout, stderr } = await integrityOf(books, ledger, path);
+  expect(stdout + stderr).toContain(`the sum of "${bob}" (book main) differs from its accounts`);
+  expect(status).not.toBe(0);
+});
+
 test("refusals are judged under the limit, even if they would have made its count longer", async () => {
   const { ledger, books } = await openShop(fresh());
   await pay(books, "wrong", 100);

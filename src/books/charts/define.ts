@@ -39,6 +39,7 @@ import {
   mergedShared,
 } from "./define-shared.ts";
 import { DroppedLimits, type Warning } from "./dropped-limits.ts";
+import { settingsThatMissBelow } from "./exact-settings.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { checkGroupSides } from "./turned-groups.ts";
@@ -152,10 +153,12 @@ async function merge(
       warn?.(warning);
     merged?.(rules);
     const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
+    const missBelow = dryRun && known !== null ? await settingsThatMissBelow(channel) : [];
     return {
       changes,
       unlimited: dropped.added,
       ...(needSide.length > 0 && { needSide }),
+      ...(missBelow.length > 0 && { missBelow }),
       ...ofShared,
     };
   }

@@ -3,6 +3,7 @@
  * back.
  */
 import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";
+import { exactFields } from "../../protocol/books/branch-settings.ts";
 import {
   isObject,
   type Limit,
@@ -10,6 +11,7 @@ import {
   limitIn,
   type Settings,
   type SharedLimits,
+  type StoredSettings,
 } from "../../protocol/books/chart.ts";
 import { limitFields } from "../../protocol/books/inheritance.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
@@ -67,21 +69,28 @@ function typeOfGroup(name: string, side: Side, { inForce }: Rules): AccountType 
   return side === "debit" ? "asset" : "liability";
 }
 
-/** Null for a name that is neither an account nor a shared branch. */
-export function namedAccount(name: string, settings: Settings, rules: Rules): NamedAccount | null {
+/** Null for a name that is neither an account, nor a branch that is shared or has `frozen`. */
+export function namedAccount(
+  name: string,
+  stored: StoredSettings,
+  rules: Rules,
+): NamedAccount | null {
+  const { branch: _, ...settings } = stored;
   const rule = rules.of(name);
   const shared = sharedInForce(name, settings.shared, rules);
   if (rule === null) {
-    if (shared === null || !rules.hasBelow(name)) return null;
-    const type = typeOfGroup(name, shared.side, rules);
-    return { name, type, groupOnly: true, ...settings, shared };
+    if ((shared === null && !settings.frozen) || !rules.hasBelow(name)) return null;
+    const side = shared?.side ?? (rules.onSide("debit").hasBelow(name) ? "debit" : "credit");
+    const type = typeOfGroup(name, side, rules);
+    return { name, type, groupOnly: true, ...settings, ...(shared && { shared }) };
   }
   const account: NamedAccount = { name, type: rule.type, ...settings, ...(shared && { shared }) };
   for (const side of limitFields) {
     const limit = limitInForce(settings[side], rule[side], rules);
     if (limit !== null) account[side] = limit;
   }
-  return account;
+  const exact = exactFields(stored);
+  return exact.length > 0 ? { ...account, exact } : account;
 }
 
 function balanceOf(sum: BranchSum, side: Side): Balance {

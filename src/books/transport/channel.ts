@@ -15,7 +15,7 @@ import { readEvents } from "../../client/feed/events.ts";
 import { type LastReply, offer, type SendRequest } from "../../client/raw-requests.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import type { Settings } from "../../protocol/books/chart.ts";
+import type { StoredSettings } from "../../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
 import { skipRecord } from "../../protocol/books/decode.ts";
 import { noPoster, type Poster, roomMax } from "../../protocol/books/envelope.ts";
@@ -421,7 +421,7 @@ export class Channel implements LaneOwner {
 export async function readSettings(
   channel: ReadChannel,
   name: string,
-): Promise<{ version: number; settings: Settings; epoch: number | undefined }> {
+): Promise<{ version: number; settings: StoredSettings; epoch: number | undefined }> {
   const page = await channel.read({ kind: ItemKind.readSettings, text: name });
   const epoch = page.reply?.epoch;
   if (page.count === 0) return { version: 0, settings: {}, epoch };

@@ -7,7 +7,6 @@ import type { ReadChannel } from "../transport/channel.ts";
 
 export type TrapCode =
   | "PACIOLI_LIMIT_ON_PARENT"
-  | "PACIOLI_UP_TO_ON_PARENT"
   | "PACIOLI_GUARD_ON_NOTHING"
   | "PACIOLI_REFUND_IGNORES_BOUNCE";
 
@@ -33,8 +32,6 @@ export interface Watcher {
   doubtsOf(entry: WatchedEntry): readonly Doubt[];
   /** The ledger has accepted the entry, and it was no replay. */
   afterEntry(doubts: readonly Doubt[]): void;
-  /** @param account - Checked. It has got a `min` or `max`. */
-  afterLimit(account: string): void;
   afterDefine(): void;
   /** A short program ends before any timer, so this makes a last round of looks. It does not reject. */
   close(): Promise<void>;

@@ -1,12 +1,12 @@
 /**
- * Finds a `min` or `max` that binds nothing: its name has no postings, and the accounts in use are below it. The limit may
- * come from the chart or from `update`, and before or after those accounts.
+ * Finds a `min` or `max` of the chart that binds nothing: its name has no postings, and the accounts in use are below it. The
+ * limit may come before or after those accounts.
  *
  * Invariant: a pattern that also applies to the names below, such as `wallets:*`, is meant for each account, and is no trap.
  */
 import { isDeepStrictEqual } from "node:util";
-import { limitIn, type Rule, type Settings } from "../../protocol/books/chart.ts";
-import { bookLimits, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
+import { limitIn, type Rule } from "../../protocol/books/chart.ts";
+import { ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { limitFields } from "../../protocol/books/inheritance.ts";
 import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
@@ -16,18 +16,15 @@ import { sharedInForce } from "../reads/named-account.ts";
 import { type ReadChannel, readSettings } from "../transport/channel.ts";
 import type { Doubt } from "./doubts.ts";
 
-type Limits = Pick<Settings, "min" | "max">;
-
 const code = "PACIOLI_LIMIT_ON_PARENT";
 /** The rules with a limit that are examined, and those of them whose names `define` reads. */
 const [rulesMax, rulesReadMax] = [1024, 16];
 /** The names that are read for one rule, the parents among them that get a look, and the currencies of a look. */
 const [namesMax, parentsMax, currenciesMax] = [256, 8, 64];
-/** Of the newest updates, and of the newest parents that an entry has had examined. */
+/** Of the newest parents that an entry has had examined. */
 const rememberedMax = 256;
 
-export const hasLimit = ({ min, max }: { min?: unknown; max?: unknown }): boolean =>
-  (min ?? max) != null;
+const hasLimit = ({ min, max }: Rule): boolean => (min ?? max) != null;
 
 /** The names and patterns whose own limit stops at their names, although the chart allows accounts below those. */
 function parentRulesOf(rules: Rules): string[] {
@@ -68,7 +65,7 @@ async function namesUnder(channel: ReadChannel, text: string, limit: number): Pr
 }
 
 /** Whether the chart gives the name this limit for its own sake, and not as one of the accounts of its branch. */
-function isStatedFor(rules: Rules, name: string, below: string, field: keyof Limits): boolean {
+function isStatedFor(rules: Rules, name: string, below: string, field: "min" | "max"): boolean {
   const rule = rules.of(name)!;
   const text = Object.keys(rules.inForce).find((each) => rules.inForce[each] === rule)!;
   if (rules.chart.accounts[text]![field] == null) return false;
@@ -83,15 +80,15 @@ function isStatedFor(rules: Rules, name: string, below: string, field: keyof Lim
  * Returns the warning, or null.
  * @param planned - What a dry run would store.
  */
-export async function limitOnParent(
+async function limitOnParent(
   channel: ReadChannel,
   name: string,
-  planned: { rules?: Rules; settings?: Limits } = {},
+  planned: { rules?: Rules } = {},
 ): Promise<string | null> {
   if (!(planned.rules ?? channel.chart!.rules).hasBelow(name)) return null;
   const below = (await namesUnder(channel, name, 4)).find((each) => each !== name);
   if (below === undefined) return null;
-  const own = { ...(await readSettings(channel, name)).settings, ...planned.settings };
+  const own = (await readSettings(channel, name)).settings;
   const { currencies, rules: stored } = channel.chart!;
   const { rules = stored } = planned;
   const rule: Rule | null = rules.of(name);
@@ -100,10 +97,10 @@ export async function limitOnParent(
   const shared = sharedInForce(name, own.shared, rules);
   const fields = limitFields.filter(
     (field) =>
-      shared?.[field] == null && (own[field] != null || isStatedFor(rules, name, below, field)),
+      shared?.[field] == null && own[field] == null && isStatedFor(rules, name, below, field),
   );
   const limited = currencies.filter(({ code }) =>
-    fields.some((field) => limitIn(own[field] ?? rule[field], code) !== null),
+    fields.some((field) => limitIn(rule[field], code) !== null),
   );
   if (limited.length === 0 || limited.length > currenciesMax) return null;
   const query = { kind: ItemKind.listTotals, text: name, flags: QueryFlag.exact };
@@ -140,18 +137,7 @@ function remember(names: Set<string>, name: string): void {
 export class LimitedParents {
   private chart: KnownChart | null = null;
   private matchers: readonly RegExp[] = none;
-  private readonly updated = new Set<string>();
-  /** 1 at the lengths of `updated`. It spares most entries a new string. */
-  private lengths: Uint8Array | null = null;
   private readonly cleared = new Set<string>();
-
-  doubtOfLimit(name: string): Doubt {
-    remember(this.updated, name);
-    this.cleared.delete(name);
-    this.lengths ??= new Uint8Array(bookLimits.nameBytes + 1);
-    this.lengths[name.length] = 1;
-    return { code, subject: name, look: (channel) => limitOnParent(channel, name) };
-  }
 
   doubtsOfChart(chart: KnownChart): readonly Doubt[] {
     this.learn(chart);
@@ -164,17 +150,11 @@ export class LimitedParents {
   /** Every entry passes here, so the usual one allocates nothing. */
   doubtsAbove(names: readonly string[], chart: KnownChart): readonly Doubt[] {
     if (chart !== this.chart) this.learn(chart);
-    const { matchers, lengths } = this;
+    const { matchers } = this;
     let doubts: readonly Doubt[] = none;
-    if (matchers.length === 0 && lengths === null) return doubts;
-    for (const name of names) {
+    if (matchers.length === 0) return doubts;
+    for (const name of names)
       for (const matcher of matchers) doubts = this.withParent(doubts, matcher.exec(name)?.[0]);
-      if (lengths === null) continue;
-      for (let end = name.indexOf(":"); end >= 0; end = name.indexOf(":", end + 1)) {
-        if (lengths[end] === 1 && this.updated.has(name.slice(0, end)))
-          doubts = this.withParent(doubts, name.slice(0, end));
-      }
-    }
     return doubts;
   }
 

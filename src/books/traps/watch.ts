@@ -52,10 +52,6 @@ export class Watch implements Watcher {
       this.add(doubts);
   }
 
-  afterLimit(account: string): void {
-    this.add([this.parents.doubtOfLimit(account.normalize())]);
-  }
-
   afterDefine(): void {
     const { chart } = this.channel;
     if (chart !== null) this.add(this.parents.doubtsOfChart(chart));

@@ -7,6 +7,7 @@ import {
   Ask,
   actionNames,
   ExtensionKind,
+  exactLine,
   Past,
   SideCode,
   upToFlags,
@@ -19,7 +20,16 @@ import type { Currency } from "../../protocol/books/texts.ts";
 import type { Force, NewLine } from "../../protocol/books/values.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
-import { checkFields, elementsOf, isUnder, malformed, nameOf, none, textOf } from "../input.ts";
+import {
+  checkFields,
+  elementsOf,
+  flagOf,
+  isUnder,
+  malformed,
+  nameOf,
+  none,
+  textOf,
+} from "../input.ts";
 import { amountOf, smallUnitsOf, writeUnits } from "../money.ts";
 import type { Nullable, NullableEntry } from "../nullable.ts";
 
@@ -33,7 +43,7 @@ export interface Asked {
   readonly floor: bigint;
   /** The parts of the name in `upTo`, if that is a branch above the line's account. Otherwise 0. */
   readonly branch: number;
-  /** A `SideCode`. */
+  /** A `SideCode`, or `exactLine`. */
   readonly side: number;
   readonly memo: string;
 }
@@ -106,7 +116,11 @@ export function askedOf(
   if (floor !== null && upTo == null) refuse("floor needs upTo");
   if (floor !== null && floor.currency !== currency) refuse(`floor must be in ${currency.code}`);
   const memo = line.memo == null ? "" : textOf("memo", line.memo, bookLimits.memoBytes, false);
-  const side = sideOfLine(line, flags);
+  const stated = sideOfLine(line, flags);
+  const isExact = flagOf("exact", line.exact ?? false);
+  if (isExact && (upTo == null || branch > 0))
+    refuse("exact needs upTo, which must then be the line's debit or credit account");
+  const side = isExact ? exactLine : stated;
   return { flags, currency, units, floor: floor?.units ?? 0n, branch, side, memo };
 }
 

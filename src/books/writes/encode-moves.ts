@@ -4,7 +4,7 @@
  * One instance serves many entries, so that its lists are not allocated for each. They hold older entries' elements
  * beyond their counts.
  */
-import { Ask, SideCode, upToFlags } from "../../protocol/books/extensions.ts";
+import { SideCode } from "../../protocol/books/extensions.ts";
 import { ExpectFlag } from "../../protocol/books/format.ts";
 import { writeInteger } from "../../protocol/books/integers.ts";
 import { Refused } from "../../protocol/books/refused.ts";
@@ -13,15 +13,15 @@ import type { Expectation, Line, NewLine, Side } from "../../protocol/books/valu
 import type { WordWriter } from "../../protocol/books/words.ts";
 import { momentOf } from "../calendar.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
-import { checkFields, flagOf, isPlainName, isUnder, nameOf, none } from "../input.ts";
+import { checkFields, flagOf, isPlainName, nameOf, none } from "../input.ts";
 import { amountOf, writeUnits } from "../money.ts";
 import type { Nullable } from "../nullable.ts";
 import type { Doubt } from "../traps/doubts.ts";
-import { doubtOfGuard, doubtOfUpTo } from "../traps/entry-limits.ts";
+import { doubtOfGuard } from "../traps/entry-limits.ts";
 import { type Asked, askedOf, sideCodeOf } from "./encode-extensions.ts";
 import { unseenIn } from "./names.ts";
 
-export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "side", "memo"];
+export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "side", "exact", "memo"];
 export const expectFields = ["account", "min", "max", "version", "currency", "exact", "side"];
 const copiedExpectFields = [...expectFields, "hadSide"];
 
@@ -106,7 +106,7 @@ export class Moves {
 
   /** @param named - `namesOfLines`. */
   doubts(named: readonly string[]): readonly Doubt[] {
-    if (!this.isExtended && this.expectations.length === 0) return none;
+    if (this.expectations.length === 0) return none;
     const { names, currencies } = this;
     const doubts: Doubt[] = [];
     const bounds = this.expectations.filter(({ flags }) => flags !== ExpectFlag.version);
@@ -119,16 +119,6 @@ export class Moves {
         touched,
       );
       if (doubt !== null) doubts.push(doubt);
-    }
-    for (let line = 0; line < this.lines; line += 1) {
-      const { flags, branch, currency } = this.asked[line]!;
-      if ((flags & upToFlags) === 0 || branch > 0) continue;
-      const [debit, credit] = [this.pairs[line]! & 0xffff, this.pairs[line]! >>> 16];
-      const [own, other] = (flags & Ask.upToDebit) !== 0 ? [debit, credit] : [credit, debit];
-      // A guard on the name says which accounts are meant, and a move within the branch takes nothing out of it.
-      if (bounds.some(({ place }) => place === own) || isUnder(names[other]!, names[own]!))
-        continue;
-      doubts.push(doubtOfUpTo(names[own]!, currency, named));
     }
     return doubts;
   }

@@ -9,6 +9,7 @@ import {
   type Limit,
   type LimitPart,
   limitIn,
+  type NewSettings,
   type Settings,
 } from "../../protocol/books/chart.ts";
 import { limitFields } from "../../protocol/books/inheritance.ts";
@@ -66,11 +67,11 @@ function editedShared(
 
 /** Whatever has the wrong form passes through, so that `settingsFault` names it. */
 export function settingsIn(
-  written: Partial<NamedAccount>,
+  written: NewSettings & Partial<Omit<NamedAccount, "exact">>,
   account: string,
   own: Settings,
   rules: Rules,
-): Settings {
+): NewSettings {
   if (!isObject(written as unknown)) return written;
   const given = { ...written };
   const wasShown = given.name !== undefined || given.type !== undefined;

@@ -6,7 +6,6 @@ import { channelOf } from "../../books/book.ts";
 import { mergedSharedLimit } from "../../books/charts/merge-limits.ts";
 import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
-import { hasLimit, limitOnParent } from "../../books/traps/parent-limits.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
@@ -46,7 +45,7 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
   const fields = Object.keys(settings) as (keyof Settings)[];
   if (fields.length === 0)
     throw new CommandError("books update needs a setting, such as --title, --min or --frozen=on.");
-  // Undefined for a group without shared limits. It can still have `frozenBelow`.
+  // Undefined for a group that is neither shared nor `frozen`. It can still have `frozenBelow`.
   let before: NamedAccount | undefined;
   let after: NamedAccount | undefined;
   await updateWith(
@@ -59,16 +58,10 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
       after =
         namedAccount(name, { ...own, ...settings, ...(settings.shared && { shared }) }, rules) ??
         undefined;
-      return settings;
+      return values.exact ? { ...settings, exact: true } : settings;
     },
     dryRun,
   );
-  if (hasLimit(settings)) {
-    const look = limitOnParent(channelOf(books), account.normalize(), { settings });
-    // The settings may be stored by now, so a failed read must not fail the command.
-    const trap = await look.catch(() => null);
-    if (trap !== null) terminal.error(`pacioli: ${oneLine(trap)}\n`);
-  }
   if (values.json) return terminal.out(`${jsonLine({ account, before, settings, dryRun })}\n`);
   for (const side of Object.keys(settings.shared ?? {}) as ("min" | "max")[]) {
     const [from, to] = [before, after].map(

@@ -24,8 +24,8 @@ export const changeOptions = {
     valueName: "AMOUNT",
   }),
   "shared-max": texts({ help: "Like --max, for that sum", valueName: "AMOUNT" }),
-  frozen: choice(["on", "off"], { help: "Refuse new lines on this account" }),
-  "frozen-below": choice(["on", "off"], { help: "Refuse them also on all names below it" }),
+  frozen: choice(["on", "off"], { help: "Let no money move at or below this name" }),
+  "frozen-below": choice(["on", "off"], { help: "A second such freeze, which is lifted apart" }),
   unset: texts({
     help: "Remove the title or tag:NAME, or return min, max, shared-min or shared-max to the chart's; may be repeated",
     valueName: "SETTING",

@@ -59,6 +59,10 @@ export async function defineChart(
   const trap = rules && (await limitOnParentIn(channel, rules).catch(() => null));
   if (trap) warn({ text: trap });
   if (merged.needSide !== undefined) warn({ text: needSideText(merged.needSide) });
+  for (const { account, fields } of merged.missBelow ?? [])
+    warn({
+      text: `${account} has accounts below it that its ${fields.join(" and ")} do not cover; to cover them, set the same again with 'pacioli books update'`,
+    });
   const titled = merged.newerRevision === undefined ? await setTitles(books, titles, dryRun) : [];
   const defined = { ...merged, changes: [...merged.changes, ...titled] };
   for (const warning of warnings) terminal.error(warning);

@@ -122,6 +122,7 @@ export const actions = {
     "shared-max",
     "frozen",
     "frozen-below",
+    "exact",
     "unset",
     ...changing,
   ]),

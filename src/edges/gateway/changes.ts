@@ -9,7 +9,6 @@ import { channelOf, shownChart } from "../../books/book.ts";
 import { define } from "../../books/charts/define.ts";
 import { warnOfLimits } from "../../books/charts/dropped-limits.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
-import { hasLimit } from "../../books/traps/parent-limits.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
 import { isObject, type Settings } from "../../protocol/books/chart.ts";
@@ -99,5 +98,4 @@ export async function updateAccount(
       return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
     }),
   );
-  if (hasLimit(given)) channel.watch?.afterLimit(account);
 }

@@ -4,6 +4,7 @@
  */
 import type { Static, TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
+import { branchFields } from "../../protocol/books/branch-settings.ts";
 import { actionNames } from "../../protocol/books/extensions.ts";
 import { accountTypes, bookLimits } from "../../protocol/books/format.ts";
 import { limits } from "./limits.ts";
@@ -188,6 +189,7 @@ const Unlimited = object(
   },
   "Unlimited",
 );
+const branchField = oneOf(branchFields);
 export const Defined = object(
   {
     changes: listOf(ChartChange),
@@ -195,6 +197,12 @@ export const Defined = object(
     needSide: optional(
       listOf(text(), {
         description: "In a dry run: the branches whose guards would need a `side`.",
+      }),
+    ),
+    missBelow: optional(
+      listOf(object({ account: name, fields: listOf(branchField) }, "ExactSetting"), {
+        description:
+          "In a dry run: the stored freezes and limits that leave out accounts below their name.",
       }),
     ),
     sharedRemoved: optional(
@@ -246,8 +254,8 @@ const SharedLimits = object(
 const settings = {
   title: optional(orNull(text())),
   tags: optional(tags),
-  frozen: optional(flag("No new line may name the account.")),
-  frozenBelow: optional(flag("Freezes this name and all below it, also those that open later.")),
+  frozen: optional(flag("No money may move at or below the name.")),
+  frozenBelow: optional(flag("A second such freeze, which is set and lifted apart from `frozen`.")),
   ...bounds,
   shared: optional(
     Type.Union([SharedLimits, Type.Null()], {
@@ -256,7 +264,7 @@ const settings = {
       "x-since": "0.6.0",
     }),
   ),
-  groupOnly: optional(flag("Only read: a shared branch whose own name no line may use.")),
+  groupOnly: optional(flag("Only read: a shared or frozen branch whose own name no line may use.")),
   balances: optional(mapOf(Balance, "Only read, for one shared branch: its sums by currency.")),
 };
 export const Settings = object(
@@ -264,10 +272,28 @@ export const Settings = object(
     name: optional(text("As it was read.")),
     type: optional(oneOf(accountTypes, "As it was read.")),
     ...settings,
+    exact: optional(
+      Type.Union([flag("All of them."), listOf(branchField)], {
+        description:
+          "Which of the given `frozen`, `min` and `max` bind only the name's own account. Default: none.",
+      }),
+    ),
   },
   "Settings",
 );
-export const NamedAccount = object({ name, type, ...settings }, "NamedAccount");
+export const NamedAccount = object(
+  {
+    name,
+    type,
+    ...settings,
+    exact: optional(
+      listOf(branchField, {
+        description: "The fields that bind only this account, and none below it.",
+      }),
+    ),
+  },
+  "NamedAccount",
+);
 
 const Expectation = object(
   {
@@ -295,10 +321,11 @@ const Line = object(
       ...name,
       description:
         "Only in requests: the debit or credit account, or a name above it. " +
-        "The line lowers its available balance to `floor` at most.",
+        "The line lowers its available balance to `floor` at most, both alone and with the accounts below it.",
     }),
     floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
     side: sideWith(`Only in requests, with \`upTo\`. ${ofGuard}`),
+    exact: optional(flag("Only in requests: `upTo` counts only the line's own account.")),
     memo: optional(text()),
   },
   "Line",

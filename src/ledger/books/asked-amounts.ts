@@ -3,7 +3,8 @@
  * the lines before it have left them, and with the hold that the entry ends already released.
  *
  * Invariant: a line never gets more than it asked for, and never takes an account's available balance below its floor.
- * With a branch, the floor is that of the branch. The account then stops at zero, or at the floor if that is lower.
+ * With a branch, the floor is also that of the branch. If `upTo` names a branch above the account, the account itself stops at
+ * zero, or at the floor if that is lower.
  */
 import { assert } from "../../core/assert.ts";
 import { u128Compare, u128Copy, u128IsZero, u128Subtract } from "../../core/u128.ts";
@@ -50,12 +51,13 @@ export class AskedAmounts {
 
   /** What the account of a line with `upTo` has available above its floor. Returns false if that is negative. */
   private findSpare(
-    { extensions, moves, memory }: EntryView,
+    entry: EntryView,
     line: number,
     totals: Uint32Array,
     branch: Branch | null,
   ): boolean {
     const { spare, figures } = this;
+    const { extensions, moves, memory } = entry;
     const debits = (extensions.askOf(line) & Ask.upToDebit) !== 0;
     const place = debits ? moves.debit(line) : moves.credit(line);
     // The rules check later that the line lowers the account.
@@ -63,7 +65,7 @@ export class AskedAmounts {
     writeFigures(figures, type, totals, place * balanceWords);
     const floorAt = extensions.askAt(line) + askLayout.floor;
     const { available } = Figure;
-    if (branch !== null && memory.words[floorAt + 3]! >>> 31 === 0)
+    if (entry.takesFromBranch(line) > 0 && memory.words[floorAt + 3]! >>> 31 === 0)
       u128Copy(spare, 0, figures, available);
     else u128Subtract(spare, 0, figures, available, memory.words, floorAt);
     if (branch !== null) {

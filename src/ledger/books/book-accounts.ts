@@ -12,7 +12,8 @@ import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { defineLayout } from "../../core/layout.ts";
 import { u64ReadNumber, u128Copy, wordRange } from "../../core/u128.ts";
-import { type Limits, limitIn, type Settings } from "../../protocol/books/chart.ts";
+import { limitsBranch } from "../../protocol/books/branch-settings.ts";
+import { type Limits, limitIn, type StoredSettings } from "../../protocol/books/chart.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { AccountSearch } from "../account-search.ts";
@@ -50,8 +51,19 @@ export const bookAccountLayout = defineLayout("BookAccount", 128, [
 export const bookAccountWords = bookAccountLayout.size / 4;
 const field = bookAccountLayout.word;
 
-export const BookAccountFlag = { ownMin: 1, ownMax: 2, frozen: 4 } as const;
-const { ownMin, ownMax, frozen } = BookAccountFlag;
+/** With `limitsBranch`, its own limits also bind its branch. For `summed`, see shared/name-sums.ts. */
+export const BookAccountFlag = {
+  ownMin: 1,
+  ownMax: 2,
+  frozen: 4,
+  limitsBranch: 8,
+  summed: 16,
+} as const;
+const { ownMin, ownMax, frozen, summed } = BookAccountFlag;
+
+/** A further flag: the name above the account that has so many parts limits its branch. */
+export const limitedAt = (depth: number): number => 256 << depth;
+export const limitedAbove = limitedAt(bookLimits.nameDepth) - limitedAt(1);
 
 const { sharedDepths } = bookLimits;
 assert(sharedDepths === 4, "one word has the upper bytes of all sums");
@@ -121,10 +133,14 @@ export function applySettings(
   words: Uint32Array,
   at: number,
   book: Book,
-  settings: Settings,
+  settings: StoredSettings,
 ): void {
   const own = writeLimits(words, at, book, settings, ownMin | ownMax);
-  words[at + field.flags] = own | (settings.frozen === true ? frozen : 0);
+  words[at + field.flags] =
+    (words[at + field.flags]! & (summed | limitedAbove)) |
+    own |
+    (settings.frozen === true ? frozen : 0) |
+    (limitsBranch(settings) ? BookAccountFlag.limitsBranch : 0);
   words[at + field.chartVersion] = 0;
 }
 
@@ -202,6 +218,11 @@ export class BookAccounts {
   write(row: number, source: Uint32Array, at: number): void {
     this.table.touch(row);
     copyWords(this.words(row), this.at(row), source, at, bookAccountWords);
+  }
+
+  addFlags(row: number, flags: number): void {
+    this.table.touch(row);
+    this.words(row)[this.at(row) + field.flags]! |= flags;
   }
 
   /** At a start: adds the keys that memory holds. */

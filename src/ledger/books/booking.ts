@@ -40,6 +40,7 @@ import { type BookParts, loadSettings } from "./parts.ts";
 import { indexPosting, PostingFlag, postingLayout } from "./postings.ts";
 import { cellsFor } from "./records.ts";
 import { DraftSums } from "./shared/draft-sums.ts";
+import { mayHaveNameSums } from "./shared/name-sums.ts";
 
 const head = recordLayout.word;
 const field = bookAccountLayout.word;
@@ -78,12 +79,13 @@ export class Booking {
     }
   }
 
-  /** Gives an applied draft its sums, if its book has any. Returns true if they must be found before they are applied. */
+  /** Gives an applied draft its sums, if it may have any. Returns true if they must be found before they are applied. */
   gatherSums(book: Book): boolean {
-    if (book.rules.shared.isEmpty) return false;
+    const hasNames = book.freezes > 0 && mayHaveNameSums(this.draft);
+    if (book.rules.shared.isEmpty && !hasNames) return false;
     this.sums ??= new DraftSums(this.parts, this.draft);
     this.draft.sums = this.sums;
-    return this.sums.gather(book);
+    return this.sums.gather(book, hasNames);
   }
 
   private keyOfName(place: number): Uint32Array {

@@ -4,15 +4,17 @@
  * its client merges again.
  *
  * A client from before level 8 does not see the field `shared`, and so sends a version without it. That must remove no
- * limit, so the ledger *carries* the field over.
+ * limit, so the ledger *carries* the field over. Likewise, it infers the field `branch` (protocol/books/branch-settings.ts).
  */
+import { inferredBranch, statesBranch } from "../../protocol/books/branch-settings.ts";
 import {
   bookNamePattern,
   type Chart,
   chartFault,
-  type Settings,
   type SharedLimits,
+  type StoredSettings,
   settingsFault,
+  storedSettingsFault,
 } from "../../protocol/books/chart.ts";
 import { isName } from "../../protocol/books/entry.ts";
 import { itemEnd, itemHeadWords, itemSpan } from "../../protocol/books/envelope.ts";
@@ -28,19 +30,21 @@ import {
 } from "../../protocol/books/format.ts";
 import { countRows } from "../../protocol/books/items.ts";
 import { settingsAt } from "../../protocol/books/records.ts";
-import { withShared } from "../../protocol/books/shared.ts";
+import { withFields } from "../../protocol/books/shared.ts";
 import { textAt, WordReader } from "../../protocol/books/words.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
 import { applySettings, bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
+import { Above, aboveOf } from "./frozen-branches.ts";
 import { Domain, keyWords } from "./keys.ts";
 import { type BookParts, loadSettings } from "./parts.ts";
 import { writeTime } from "./plain-rows.ts";
 import { cellsFor } from "./records.ts";
-import { again } from "./room.ts";
+import { again, writeWorkPerRow } from "./room.ts";
 import { checkDate } from "./rules.ts";
 import { Count } from "./shared/count.ts";
+import { type Below, countOf, LimitBranch } from "./shared/limit-branch.ts";
 import { loadSums } from "./shared/reads.ts";
 import { applyOwnLimits } from "./shared/sums.ts";
 
@@ -53,12 +57,14 @@ export class ChangeBook {
   private readonly keys = new Uint32Array(bookLimits.currencies * keyWords);
   private readonly cursor: IndexCursor;
   private readonly count: Count;
+  private readonly branch: LimitBranch;
   /** The last text of the item in progress. */
   private jsonAt = 0;
 
   constructor(private readonly parts: BookParts) {
     this.cursor = parts.disk.store.accountIndexes.createCursor();
     this.count = new Count(parts);
+    this.branch = new LimitBranch(parts);
   }
 
   *run(end: Uint32Array): Work {
@@ -100,7 +106,7 @@ export class ChangeBook {
 
   /**
    * Begins a record whose content is the item's from `contentAt` on.
-   * @param carried - Is added to its JSON as `shared`.
+   * @param carried - Fields that are added to its JSON.
    */
   private begin(
     kind: number,
@@ -115,7 +121,7 @@ export class ChangeBook {
     record.begin(kind, book, this.time);
     record.set(head.sequence, sequence);
     record.copy(memory.words, contentAt, end - contentAt);
-    if (carried !== undefined) record.text(withShared(textAt(memory, this.jsonAt), carried));
+    if (carried !== undefined) record.text(withFields(textAt(memory, this.jsonAt), carried));
     record.endContent();
     record.copyText(memory.words, envelope.posterAt);
   }
@@ -144,7 +150,7 @@ export class ChangeBook {
     const { booksMax, chartsBytesMax } = this.parts.disk.store.settings.level;
     if (book === null && directory.count === booksMax) return BookStatus.tooManyBooks;
     const number = book?.number ?? directory.count + 1;
-    this.begin(RecordKind.chart, number, version + 1, contentAt, carried);
+    this.begin(RecordKind.chart, number, version + 1, contentAt, carried && { shared: carried });
     const bytes = this.jsonBytes(contentAt);
     const othersBytes = directory.chartsBytes - (book?.chartBytes ?? 0);
     if (bytes > bookLimits.chartBytes || othersBytes + bytes > chartsBytesMax)
@@ -217,41 +223,89 @@ export class ChangeBook {
 
   private *update(book: Book): Work<number> {
     const { parts, reader } = this;
-    const { record, room } = parts;
+    const { room, loaded, coversBranches } = parts;
     const { memory } = reader;
     const version = reader.word();
     const nameAt = reader.text(bookLimits.nameBytes);
-    const settings = this.readJson(bookLimits.settingsBytes) as Settings;
-    if (settingsFault(settings, book.rules.chart) !== null || !isName(memory, nameAt))
-      return malformed;
+    const settings = this.readJson(bookLimits.settingsBytes) as StoredSettings;
+    const faultOf = coversBranches ? storedSettingsFault : settingsFault;
+    if (faultOf(settings, book.rules.chart) !== null || !isName(memory, nameAt)) return malformed;
     if (settings.frozenBelow !== undefined && !parts.extendsEntries) return malformed;
     if (settings.shared !== undefined && !parts.sharesLimits) return malformed;
-    if (!book.rules.allowsSettings(textAt(memory, nameAt), settings))
-      return BookStatus.unknownAccount;
     const found = yield* loadSettings(parts, book, memory, nameAt);
-    room.spend(
-      book.ledgers.length + (found.version === 0 ? 0 : cellsFor(parts.loaded.word(head.words))),
-    );
+    const before = found.version === 0 ? {} : settingsAt(loaded.memory, 0);
+    const branch = coversBranches && !this.isStated(settings) && inferredBranch(before, settings);
+    if (branch) settings.branch = branch;
+    if (!book.rules.allowsSettings(textAt(memory, nameAt), settings, coversBranches))
+      return BookStatus.unknownAccount;
+    room.spend(book.ledgers.length + (found.version === 0 ? 0 : cellsFor(loaded.word(head.words))));
+    const [wasAbove, above] = [aboveOf(before), aboveOf(settings)];
+    // A dry run names a version that never applies, and must learn of this refusal too.
+    const below =
+      (above & ~wasAbove & Above.limits) === 0 ? null : yield* this.findCounted(book, nameAt);
+    if (typeof below === "number") return below;
     if (version !== found.version) return outdated;
-    const mayCarry = settings.shared === undefined && version > 0 && !book.rules.shared.isEmpty;
-    const before = (mayCarry && settingsAt(parts.loaded.memory, 0).shared) || {};
-    const carried = Object.keys(before).length > 0 ? before : undefined;
-    this.begin(RecordKind.settings, book.number, version, nameAt, carried);
+    const carries = settings.shared === undefined && Object.keys(before.shared ?? {}).length > 0;
+    const added = { ...(carries && { shared: before.shared }), ...(branch && { branch }) };
+    const countsUp = yield* this.concernsAccounts(book, nameAt, wasAbove ^ above);
+    this.begin(
+      RecordKind.settings,
+      book.number,
+      version,
+      nameAt,
+      carries || branch ? added : undefined,
+    );
+    const status = this.appendSettings(book, nameAt, found.first, above, countsUp);
+    if (status !== ok) return status;
+    yield* this.updateAccounts(book, nameAt, settings);
+    if (settings.shared) yield* this.updateSums(book, nameAt, settings.shared);
+    if (below !== null) yield* this.branch.count(book, nameAt, below);
+    if (((wasAbove | above) & Above.limits) !== 0) yield* this.branch.apply(book, nameAt, settings);
+    return ok;
+  }
+
+  private isStated({ branch }: StoredSettings): boolean {
+    return branch !== undefined || textAt(this.reader.memory, this.jsonAt).startsWith(statesBranch);
+  }
+
+  /** The accounts below a name that gets a first limit on its branch, or a status. Each needs a row of the room. */
+  private *findCounted(book: Book, nameAt: number): Work<Below | number> {
+    const { room } = this.parts;
+    const countMax = Math.min(bookLimits.limitedAccounts, room.accountsLeft);
+    const below = yield* this.branch.findBelow(book, nameAt, countMax + 1);
+    room.spend(writeWorkPerRow * countOf(below));
+    if (countOf(below) <= countMax) return below;
+    return countMax < bookLimits.limitedAccounts ? again : BookStatus.accountsBelow;
+  }
+
+  /** Whether accounts must look at the names above them again. @param changed - `Above` bits. */
+  private *concernsAccounts(book: Book, nameAt: number, changed: number): Work<boolean> {
+    if ((changed & Above.frozenBelow) !== 0 || (changed !== 0 && book.freezes === 0)) return true;
+    return (
+      (changed & Above.frozen) !== 0 && (yield* this.branch.findBelow(book, nameAt, 1)).size > 0
+    );
+  }
+
+  /** After `begin`. Returns a status. @param first - The name's first record, or `none`. */
+  private appendSettings(
+    book: Book,
+    nameAt: number,
+    first: number,
+    above: number,
+    countsUp: boolean,
+  ): number {
+    const { record, room } = this.parts;
     if (this.jsonBytes(nameAt) > bookLimits.settingsBytes) return BookStatus.tooLarge;
-    if (version > 0) record.setRow(head.target, found.first);
-    const freezes = settings.frozenBelow === true ? 1 : 0;
-    const changesFreeze = freezes !== (version === 0 ? 0 : parts.loaded.word(head.detail));
-    record.set(head.detail, freezes);
-    if (changesFreeze) {
+    if (first !== none) record.setRow(head.target, first);
+    record.set(head.detail, above);
+    if (countsUp) {
       record.setRow(head.row, book.freezes + 1);
       // Its key among the freezes lies on a second cell.
       record.zeros(cellWords + 1 - record.at);
     }
     if (!room.fits(cellsFor(record.at))) return again;
     record.append();
-    if (changesFreeze) book.freezes += 1;
-    yield* this.updateAccounts(book, nameAt, settings);
-    if (settings.shared) yield* this.updateSums(book, nameAt, settings.shared);
+    if (countsUp) book.freezes += 1;
     return ok;
   }
 
@@ -263,7 +317,7 @@ export class ChangeBook {
     }
   }
 
-  private *updateAccounts(book: Book, nameAt: number, settings: Settings): Work {
+  private *updateAccounts(book: Book, nameAt: number, settings: StoredSettings): Work {
     const { index, accounts } = this.parts;
     const { keys } = this;
     const nameKey = index.hash.of(book.number, Domain.name, this.reader.memory, nameAt);

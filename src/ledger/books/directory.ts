@@ -31,7 +31,7 @@ export interface Book {
   locks: number;
   /** No entry may have this day or an earlier one. */
   lockedThrough: number;
-  /** How often a name's `frozenBelow` has changed. */
+  /** How often its accounts had to look at the names above them again: see frozen-branches.ts. */
   freezes: number;
 }
 

@@ -134,7 +134,8 @@ export class ExpireHolds {
     yield* links.endHold(Outcome.expired);
     const book = directory.numbered(links.record.word(recordLayout.word.book));
     draft.apply(accounts, disk.state);
-    assert(!booking.gatherSums(book), "the accounts of a hold are open");
+    if (booking.gatherSums(book)) yield* draft.sums!.find(book);
+    assert(draft.opens + (draft.sums?.opens ?? 0) === 0, "the accounts of a hold are open");
     draft.sums?.apply();
     // No rule may keep a hold from expiring.
     draft.accept();

@@ -4,18 +4,20 @@
  *
  * Invariant: an item stays ready only if each of its new accounts has a name without a record, which no earlier item of the
  * request names. So the name is still unused when the item's turn comes. Nor may the account lie in a branch that the item
- * guards, because the kernel judges a branch by one account.
+ * guards, because the kernel judges a branch by one account, nor below a name that freezes or limits it.
  */
 import { copyWords } from "../../core/copy-words.ts";
 import type { Rule } from "../../protocol/books/chart.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
 import { accountTypes } from "../../protocol/books/format.ts";
+import { lineageOf } from "../../protocol/books/rules.ts";
 import { textAt } from "../../protocol/books/words.ts";
 import { applyRule, bookAccountLayout, bookAccountWords, writeNameKey } from "./book-accounts.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
+import { loadAbove } from "./frozen-branches.ts";
 import { ItemState, type KernelMemory } from "./kernel-memory.ts";
-import { keyWords } from "./keys.ts";
+import { keyWords, lengthOfParts } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
 import { KeyPlaces } from "./places.ts";
 
@@ -25,6 +27,8 @@ export class KernelOpenings {
   private readonly names = new KeyPlaces(roomMax);
   /** By account key: 1 if the account is new, and its name is unused until then. */
   private readonly isUnused = new Uint8Array(roomMax);
+  /** The names above the request's new accounts, and whether each freezes or limits them. */
+  private readonly binds = new Map<string, boolean>();
   /** By form. */
   private readonly rules: Rule[] = [];
   /** By item: the accounts that it opens. */
@@ -45,6 +49,7 @@ export class KernelOpenings {
     const { plain, disk } = this.parts;
     const { state, itemLines, itemTime } = this.memory;
     this.findUnused(accounts);
+    if (this.parts.coversBranches && book.freezes > 0) yield* this.leaveBound(book, items);
     this.rules.length = 0;
     for (let item = 0; item < items; item += 1) {
       opens[item] = state[item] === ItemState.ready ? this.giveForms(book, item) : 0;
@@ -58,6 +63,31 @@ export class KernelOpenings {
       for (let open = 0; open < opens[item]!; open += 1)
         if (!plain.lacksAccountId(time, itemLines[item]! + open)) state[item] = ItemState.forTwin;
     }
+  }
+
+  /** Leaves the items to the twin that open an account below a name which freezes or limits it. */
+  private *leaveBound(book: Book, items: number): Work {
+    const { parts, binds } = this;
+    const { memory } = parts.envelope;
+    const { state, itemAccount, itemPlaces, accountRows, accountNames } = this.memory;
+    for (let item = 0; item < items; item += 1) {
+      const first = itemAccount[item]!;
+      for (
+        let at = first;
+        state[item] === ItemState.ready && at < first + itemPlaces[item]!;
+        at += 1
+      ) {
+        if (accountRows[at] !== none) continue;
+        const nameAt = accountNames[at]!;
+        for (const [depth, name] of lineageOf(this.nameOf(at)).slice(0, -1).entries()) {
+          const length = lengthOfParts(memory, nameAt, depth + 1);
+          if (!binds.has(name))
+            binds.set(name, (yield* loadAbove(parts, book, memory, nameAt, length)) !== 0);
+          if (binds.get(name)) state[item] = ItemState.forTwin;
+        }
+      }
+    }
+    binds.clear();
   }
 
   /** It includes the accounts of the twin's items, which open names too. */
@@ -126,6 +156,7 @@ export class KernelOpenings {
     forms.fill(0, at, at + bookAccountWords);
     forms[at + field.currency] = currency;
     forms[at + field.type] = accountTypes.indexOf(rule.type) + 1;
+    if (this.parts.coversBranches) forms[at + field.freezes] = book.freezes;
     applyRule(forms, at, book, rule);
     formLedgers[rules.length] = book.ledgers[currency]!;
     return rules.push(rule) - 1;

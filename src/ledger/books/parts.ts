@@ -76,6 +76,10 @@ export class BookParts {
     return this.disk.store.settings.level.sharesLimits;
   }
 
+  get coversBranches(): boolean {
+    return this.disk.store.settings.level.coversBranches;
+  }
+
   /** The book that the request names. */
   findBook(): Book | null {
     return this.directory.named(textAt(this.envelope.memory, this.envelope.bookAt));

@@ -155,7 +155,7 @@ export class PostEntries {
         status = this.existing === none ? this.admit(book, words[at]!) : yield* this.compare();
       const linked = draft.entry.has(linkFlags);
       if (status === ok && linked) status = yield* this.links.resolve(this.target);
-      if (status === ok && draft.entry.branches > 0) status = yield* this.branches.run(book);
+      if (status === ok && this.branches.areNeeded) status = yield* this.branches.run(book);
       if (status === ok) {
         assert(this.existing === none, "a key is booked once");
         draft.apply(accounts, disk.state);

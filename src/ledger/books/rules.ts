@@ -8,7 +8,7 @@
 
 import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
-import { u64CompareAt, u128Copy } from "../../core/u128.ts";
+import { u64CompareAt, u128Copy, u128IsZero } from "../../core/u128.ts";
 import { expectWords } from "../../protocol/books/entry.ts";
 import { Ask, absent, Past, upToFlags } from "../../protocol/books/extensions.ts";
 import {
@@ -123,8 +123,12 @@ export class EntryRules {
     const frozen = frozenBytes > 0 || (accounts[at + field.flags]! & BookAccountFlag.frozen) !== 0;
     const hasLine = (draft.uses[place]! & Use.line) !== 0;
     if (!frozen || !hasLine || draft.forces(place, Past.frozen)) return ok;
+    const skipsZero = this.parts.coversBranches;
+    this.blame(place, true, skipsZero);
+    if (draft.refusedLine === none) return ok;
+    draft.refusedPlace = place;
     draft.refusedAmounts[0] = frozenBytes;
-    return this.refuse(BookStatus.accountFrozen, place, true);
+    return BookStatus.accountFrozen;
   }
 
   /** Whether the entry needs the name only as that of a branch, which may have no account of its own. */
@@ -164,8 +168,8 @@ export class EntryRules {
     const { moves } = draft;
     const credits = moves.credit(line) === place;
     if (growsByDebit(draft.field(place, field.type)) !== credits) return false;
-    const branch = draft.lineBranch(line);
-    if (branch === null) return true;
+    if (draft.entry.takesFromBranch(line) === 0) return true;
+    const branch = draft.lineBranch(line)!;
     const other = credits ? moves.debit(line) : moves.credit(line);
     return branch.growsByDebit(draft.uses) === credits && !branch.hasPlace(other);
   }
@@ -241,18 +245,23 @@ export class EntryRules {
     u128Copy(this.draft.refusedAmounts, 4, bound, boundAt);
   }
 
-  /** Blames the first line that lowers (or raises) the account, or else the first that names it. */
   private refuse(status: number, place: number, lowers: boolean): number {
+    this.draft.refusedPlace = place;
+    this.blame(place, lowers, false);
+    return status;
+  }
+
+  /** Blames the first line that lowers (or raises) the account, or else the first that names it. */
+  private blame(place: number, lowers: boolean, skipsZero: boolean): void {
     const { draft } = this;
     const { moves } = draft;
     const debits = growsByDebit(draft.field(place, field.type)) !== lowers;
-    draft.refusedPlace = place;
     for (let line = 0; line < moves.lines; line += 1) {
       if (moves.debit(line) !== place && moves.credit(line) !== place) continue;
+      if (skipsZero && u128IsZero(moves.memory.words, moves.amountAt(line))) continue;
       const fits = (moves.debit(line) === place) === debits;
       if (fits || draft.refusedLine === none) draft.refusedLine = line;
       if (fits) break;
     }
-    return status;
   }
 }

@@ -63,7 +63,7 @@ export interface Chart {
   revision?: number | undefined;
 }
 
-/** What `update` sets for one name. Its limits replace those of the chart. */
+/** What `update` sets for one name. Its limits replace the chart's for its own account, and also bind its branch. */
 export interface Settings {
   /** The least available balance: what is posted, less what is held. */
   min?: Limit | undefined;
@@ -73,12 +73,27 @@ export interface Settings {
   title?: string | null | undefined;
   /** `accounts({ tags })` finds the name by them. */
   tags?: Record<string, string> | undefined;
-  /** No new line may name the account. Its holds can still be released, and expire. */
+  /** No money may move at or below the name, also in accounts that open later. Holds can still be released, and expire. */
   frozen?: boolean | undefined;
-  /** Freezes this name and every name below it, also those that open later. */
+  /** A second freeze of the name and all below it, which is set and lifted apart from `frozen`. */
   frozenBelow?: boolean | undefined;
   /** For a name that the chart's `shared` matches: the limits of its whole branch. `null` returns to the chart's. */
   shared?: SharedLimits | null | undefined;
+}
+
+/** The settings that cover the name's branch, unless they are `exact`. */
+export type BranchField = "frozen" | "min" | "max";
+
+/** What a call of `update` gives. */
+export interface NewSettings extends Settings {
+  /** With `true`, the `frozen`, `min` and `max` of this call bind only the name's own account. A list names some of them. */
+  exact?: boolean | readonly BranchField[] | undefined;
+}
+
+/** Settings as a record has them. */
+export interface StoredSettings extends Settings {
+  /** The fields that cover the accounts below the name. The others bind only its own account. */
+  branch?: Partial<Record<BranchField, true>> | undefined;
 }
 
 type Fault = string | null;
@@ -260,6 +275,18 @@ export function chartFault(chart: unknown): Fault {
 
 const freezes = ["frozen", "frozenBelow"];
 const settingsFields = ["title", "tags", "min", "max", ...freezes, "shared"];
+
+/** Of settings that may have the field `branch`. */
+export function storedSettingsFault(settings: unknown, chart: Chart): Fault {
+  if (!isObject(settings) || settings["branch"] === undefined)
+    return settingsFault(settings, chart);
+  const { branch, ...others } = settings;
+  const fault = fieldsFault("branch", branch, ["frozen", "min", "max"]);
+  if (fault !== null) return fault;
+  if (Object.values(branch!).some((value) => value !== true))
+    return "a field of branch must be true";
+  return settingsFault(others, chart);
+}
 
 export function settingsFault(settings: unknown, { currencies }: Chart): Fault {
   const fault = fieldsFault("settings", settings, settingsFields);

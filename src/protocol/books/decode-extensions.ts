@@ -54,6 +54,7 @@ export function linesAsAsked(
       line.upTo = account.split(":", extensions.branchOf(index) || undefined).join(":");
       const side = sideNames[extensions.sideOf(index)];
       if (side !== undefined) line.side = side;
+      if (extensions.isExact(index)) line.exact = true;
     }
     const floor = unitsOf(askLayout.floor);
     if (floor !== 0n) line.floor = moneyText(floor, currency);

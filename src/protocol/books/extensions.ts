@@ -33,6 +33,12 @@ export const ExtensionKind = {
 
 export const SideCode = { none: 0, debit: 1, credit: 2 } as const;
 
+/**
+ * In place of a line's side: its `upTo` means only the account. Below level 9 it always does, and the word states no side.
+ * A comparison ignores sides, so a retry matches with or without it.
+ */
+export const exactLine = 3;
+
 /** What an entry does to the hold that it settles. From `capturePart` on, it is a *part*, and the hold stays open. */
 export const Action = {
   none: 0,
@@ -132,9 +138,16 @@ export class Extensions {
 
   /** A `SideCode`. Anything else in the extension counts as `none`. @param index - Expectations follow the lines. */
   sideOf(index: number): number {
-    const code =
-      index < this.sidesEnd - this.sidesAt ? this.memory.words[this.sidesAt + index]! : 0;
+    const code = this.sideWord(index);
     return code <= SideCode.credit ? code : SideCode.none;
+  }
+
+  isExact(line: number): boolean {
+    return this.sideWord(line) === exactLine;
+  }
+
+  private sideWord(index: number): number {
+    return index < this.sidesEnd - this.sidesAt ? this.memory.words[this.sidesAt + index]! : 0;
   }
 
   private readOne(kind: number, at: number, end: number, lines: number): boolean {

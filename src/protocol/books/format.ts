@@ -18,6 +18,8 @@ export const bookLimits = {
   sharedDepths: 4,
   /** The older accounts that one item joins to their sums. */
   countedAccounts: 256,
+  /** The accounts below a name, in all currencies, when `update` gives its branch a first limit. */
+  limitedAccounts: 4000,
   bookNameBytes: 64,
   posterBytes: 256,
   nameBytes: 200,
@@ -46,6 +48,8 @@ export const bookLimits = {
   branches: 48,
   /** The accounts of such a branch, in one currency. */
   branchAccounts: 48,
+  /** The accounts below the names in one entry's `upTo`, if those are its lines' own accounts. */
+  accountsBelowLines: 4000,
   /** An amount is below two to this power, so that no sum within an entry overflows. */
   amountBits: 112,
 } as const;
@@ -136,7 +140,7 @@ export const BookStatus = {
   notLowered: 30,
   /** Another entry of its list was not booked. */
   otherRefused: 31,
-  /** A branch has too many accounts to limit an entry. */
+  /** A branch has too many accounts to limit an entry, or for settings to count them. */
   accountsBelow: 32,
 } as const;
 
@@ -237,6 +241,8 @@ export const QueryFlag = {
   held: 1,
   /** `readBook`, `readSettings` and `listNames`: the reader knows the field `shared`. Others get the JSON without it. */
   shared: 1,
+  /** `readSettings` and `listNames`: the same for the field `branch`. */
+  branch: 2,
   /** `listTotals`: without the names below. `listBooks`: only those that the caller may read. */
   exact: 2,
   /** `listEntries` with `changedThrough`: also the holds whose deadline the moment has reached. */

@@ -100,10 +100,10 @@ const mergedKinds: readonly number[] = [
   ItemKind.listNames,
 ];
 
-/** For a reader that knows the field `shared` of charts and settings. */
+/** For a reader that knows the fields `shared` and `branch` of charts and settings. */
 export function withSharedFlag(query: Query): Query {
   if (!mergedKinds.includes(query.kind)) return query;
-  return { ...query, flags: (query.flags ?? 0) | QueryFlag.shared };
+  return { ...query, flags: (query.flags ?? 0) | QueryFlag.shared | QueryFlag.branch };
 }
 
 export function writeQuery(writer: WordWriter, query: Query): void {

@@ -7,7 +7,7 @@
  * Entries and expiries are read through `EntryView`. The functions here trust the record at memory.words[at].
  */
 
-import type { Chart, Settings } from "./chart.ts";
+import type { Chart, StoredSettings } from "./chart.ts";
 import { chartOf, statedChartOf } from "./chart-notes.ts";
 import { recordHeadWords, recordLayout } from "./format.ts";
 import { textAt, textWords, type Words } from "./words.ts";
@@ -23,7 +23,7 @@ export function accountNameAt(memory: Words, at: number): string {
   return textAt(memory, at + recordHeadWords);
 }
 
-export function settingsAt(memory: Words, at: number): Settings {
+export function settingsAt(memory: Words, at: number): StoredSettings {
   const nameAt = at + recordHeadWords;
   return JSON.parse(textAt(memory, nameAt + textWords(memory.words, nameAt)));
 }

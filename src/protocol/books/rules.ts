@@ -5,7 +5,7 @@
  * Invariant: a name that has a type keeps it in every later chart. `conflict` refuses a chart that could change one.
  */
 import { sideOf } from "./account-types.ts";
-import type { Chart, Rule, Settings } from "./chart.ts";
+import type { Chart, Rule, StoredSettings } from "./chart.ts";
 import { SharedRules } from "./shared.ts";
 import type { Side } from "./values.ts";
 
@@ -93,12 +93,17 @@ export class Rules {
     return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
   }
 
-  /** A name that only groups accounts has no settings, except that it can freeze them, and limit their sum. */
-  allowsSettings(name: string, settings: Settings): boolean {
+  /**
+   * A name that only groups accounts has no settings, except that it can freeze them, and limit their sum.
+   * @param coversBranches - See `FormatLevel`.
+   */
+  allowsSettings(name: string, settings: StoredSettings, coversBranches = true): boolean {
     if (settings.shared !== undefined && this.shared.sideOf(name) === null) return false;
     if (this.of(name) !== null) return true;
     const fields = Object.keys(settings);
-    const areOfGroup = fields.every((field) => field === "frozenBelow" || field === "shared");
+    const mayFreeze = coversBranches && settings.frozen === (settings.branch?.frozen ?? false);
+    const allowed = ["frozenBelow", "shared", "branch", ...(mayFreeze ? ["frozen"] : [])];
+    const areOfGroup = fields.every((field) => allowed.includes(field));
     return fields.length > 0 && areOfGroup && this.hasBranch(name);
   }
 

@@ -119,8 +119,8 @@ export class SharedRules {
   }
 }
 
-/** Adds the field to the JSON of a chart or of settings that lack it. */
-export function withShared(json: string, shared: object): string {
+/** Adds fields to the JSON of a chart or of settings that lack them. */
+export function withFields(json: string, added: object): string {
   const fields = json.trimEnd().slice(0, -1).trimEnd();
-  return `${fields}${fields.endsWith("{") ? "" : ","}"shared":${JSON.stringify(shared)}}`;
+  return `${fields}${fields.endsWith("{") ? "" : ","}${JSON.stringify(added).slice(1)}`;
 }

@@ -1,5 +1,5 @@
 /** Entries and records as programs see them. They are plain data that survives `JSON.stringify`. */
-import type { Chart, Settings } from "./chart.ts";
+import type { Chart, StoredSettings } from "./chart.ts";
 
 /**
  * What the compiler knows about the names and amounts of a book. This is the default, in which all are plain strings.
@@ -52,14 +52,16 @@ export interface NewLine<N extends Names = Names> extends Line<N> {
   /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
   amount: Money<N> | "rest" | `all ${CurrencyCode<N>}`;
   /**
-   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`.
-   * It may also be a branch above that account: the line then takes no more than both have.
+   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`, both alone and
+   * with the accounts below it. It may also be a branch above that account: the line then takes no more than both have.
    */
   upTo?: GroupName<N> | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
   floor?: Money<N> | undefined;
   /** The side of `upTo` that counts as positive. It must be the one that the line lowers. Default: as in a guard. */
   side?: Side | undefined;
+  /** `upTo` counts only the line's own account, and none below it. */
+  exact?: boolean | undefined;
 }
 
 /**
@@ -74,7 +76,7 @@ export interface NewLine<N extends Names = Names> extends Line<N> {
  */
 export type HoldAction = "capture" | "release" | "capture-part" | "release-part" | "increase";
 
-/** Settings of one account that do not refuse this entry. `"frozen"` also passes a `frozenBelow` above it. */
+/** Settings of one account that do not refuse this entry. `"frozen"` also passes the freeze of a name above it. */
 export interface Force<N extends Names = Names> {
   account: AccountName<N>;
   /** `"limits"` passes the account's `min` and `max`, and `"frozen"` a freeze. */
@@ -206,7 +208,7 @@ export interface ListPlace {
 export type BookRecord<N extends Names = Names> = Recorded & { list?: ListPlace } & (
     | { type: "chart"; chart: Chart }
     | { type: "lock"; through: Day }
-    | { type: "settings"; account: GroupName<N>; settings: Settings }
+    | { type: "settings"; account: GroupName<N>; settings: StoredSettings }
     | { type: "account"; account: AccountName<N>; currency: CurrencyCode<N> }
     /**
      * `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. With `undone`,

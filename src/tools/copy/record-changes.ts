@@ -5,7 +5,8 @@
  * Invariant: applying the changes of all records in order gives each record's own value.
  */
 import { isDeepStrictEqual } from "node:util";
-import { isObject } from "../../protocol/books/chart.ts";
+import { branchFields, coversBranch } from "../../protocol/books/branch-settings.ts";
+import { isObject, type StoredSettings } from "../../protocol/books/chart.ts";
 import type { BookRecord } from "../../protocol/books/values.ts";
 
 /** Field names, outermost first. The empty path is the whole value. */
@@ -51,9 +52,22 @@ export function changeNotes(book: string): (record: BookRecord) => ChangeNote {
     const { subject, value } = replacement;
     const before = values.get(subject);
     values.set(subject, value);
+    if (record.type === "settings") return { changed: changedSettings(before, record.settings) };
     if (record.type !== "lock") return { changed: changedPaths(before, value) };
     return { reopen: typeof before !== "string" || record.through < before };
   };
+}
+
+/** A freeze or limit brings its part of `branch` along, whatever became of the line that first set that. */
+function changedSettings(before: unknown, after: StoredSettings): Path[] {
+  const paths = changedPaths(before, after).filter(([name]) => name !== "branch");
+  if (before === undefined) return paths;
+  const fields = branchFields.filter((field) =>
+    coversBranch(after, field)
+      ? paths.some(([name]) => name === field) || !coversBranch(before!, field)
+      : coversBranch(before!, field),
+  );
+  return [...paths, ...fields.map((field) => ["branch", field])];
 }
 
 const fieldOf = (value: unknown, name: string): unknown =>
@@ -90,7 +104,8 @@ export function withChanges(current: unknown, value: unknown, paths: readonly Pa
   }
   for (const [name, inner] of below) {
     const field = withChanges(fields.get(name), fieldOf(value, name), inner);
-    if (field === undefined) fields.delete(name);
+    const isEmpty = name === "branch" && isDeepStrictEqual(field, {});
+    if (field === undefined || isEmpty) fields.delete(name);
     else fields.set(name, field);
   }
   return Object.fromEntries(fields);

@@ -3,7 +3,7 @@
  *
  * The ledger judges them in dry runs, but a dry run does not see the entries before it. Only limits depend on those,
  * and they come last among the rules. So they are judged here, on running balances, as in ledger/books/rules.ts:
- * first those of the accounts, and then those that their branches share.
+ * first those of the accounts, then those that their branches share, and then those that `update` has put on their branches.
  *
  * A dry run costs more than booking. So after the first vouchers, the ledger sees only those that are unusually large,
  * or have a date or an account that it has not accepted yet. That misses only a key that an undo has used up.
@@ -15,9 +15,12 @@ import { signOf, signOfSide } from "../../books/reads/totals.ts";
 import { readSettings } from "../../books/transport/channel.ts";
 import type { Books } from "../../books/types.ts";
 import { currencyOf, unitsOf } from "../../formats/sheets/sheets.ts";
+import { sideOf } from "../../protocol/books/account-types.ts";
+import { coversBranch } from "../../protocol/books/branch-settings.ts";
 import { limitIn } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
+import { lineageOf } from "../../protocol/books/rules.ts";
 import { SharedRules } from "../../protocol/books/shared.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
@@ -30,7 +33,7 @@ const thoroughCount = 4000;
 /** Within these, an entry is within `bookLimits`, even with three bytes for each character. */
 const usual = { rows: 12, memo: 1300, lineMemo: 100, tag: 100, tags: 16, units: 2n ** 100n };
 
-/** An account with a limit, or a branch with a shared one. */
+/** An account or a branch with a limit. */
 interface Bounded {
   readonly name: string;
   readonly currency: FileAccount["currency"];
@@ -73,7 +76,9 @@ export class Rehearsal {
   private readonly bounded = new Map<FileAccount, Bounded>();
   /** By currency, space, name. Null without a limit. */
   private readonly branches = new Map<string, Promise<Bounded | null>>();
-  /** The limited branches of each account that has some, the narrowest first. */
+  /** The same for limits from `update`. */
+  private readonly names = new Map<string, Promise<Bounded | null>>();
+  /** The limited branches of each account that has some, the narrowest of each kind first. */
   private readonly sums = new Map<FileAccount, Bounded[]>();
   private shared: Promise<SharedRules> | undefined;
   private judged = 0;
@@ -170,7 +175,32 @@ export class Rehearsal {
       const sum = await this.branches.get(id)!;
       if (sum !== null) sums.push(sum);
     }
+    for (const above of lineageOf(name).reverse()) {
+      const id = `${currency.code} ${above}`;
+      if (!this.names.has(id)) this.names.set(id, this.loadName(above, currency));
+      const sum = await this.names.get(id)!;
+      if (sum !== null) sums.push(sum);
+    }
     if (sums.length > 0) this.sums.set(account, sums);
+  }
+
+  private async loadName(name: string, currency: Bounded["currency"]): Promise<Bounded | null> {
+    const channel = channelOf(this.books);
+    const { rules } = channel.chart!;
+    const rule = rules.of(name);
+    if (rule === null || !rules.hasBelow(name)) return null;
+    const { settings } = await readSettings(channel, name);
+    const limit = (field: "min" | "max") =>
+      coversBranch(settings, field) ? limitIn(settings[field], currency.code) : null;
+    const [min, max] = [limit("min"), limit("max")];
+    if (min === null && max === null) return null;
+    const side = sideOf(rule.type);
+    const { posted, available, incoming } = await this.books.balance(name, currency.code, { side });
+    const figures = {
+      available: unitsOf(available),
+      highest: unitsOf(posted) + unitsOf(incoming!),
+    };
+    return { name, currency, sign: signOfSide(side), min, max, ...figures };
   }
 
   private async loadBranch(

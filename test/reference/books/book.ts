@@ -1,5 +1,13 @@
 /** What the reference model knows of one book. Its lists only grow, so the book at any moment is a filter by time. */
-import { type Chart, type Rule, ruleOf, type Settings, types } from "./chart.ts";
+import {
+  type Chart,
+  covers,
+  limitsBranch,
+  type Rule,
+  ruleOf,
+  type Settings,
+  types,
+} from "./chart.ts";
 import { type Count, sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
@@ -160,10 +168,12 @@ export class Book {
   readonly supposed = new Map<AccountKey, AccountState>();
   /** The branches that an account has joined. It decides only the room and the work of a request. */
   readonly sums = new Set<AccountKey>();
+  /** The same for the names whose settings limit their branch, or did. */
+  readonly nameSums = new Set<AccountKey>();
   /** Null until a count has seen the chart's newest pattern. */
   count: Count | null = null;
   ledgers: number[] = [];
-  /** How often a name's `frozenBelow` has changed. */
+  /** How often accounts had to look at the names above them again. */
   freezes = 0;
 
   constructor(
@@ -209,9 +219,23 @@ export class Book {
     return this.settings.get(name)?.at(-1)?.settings ?? {};
   }
 
-  /** The shortest name whose `frozenBelow` covers this one. */
+  /** The shortest name whose `frozenBelow` covers this one, or whose `frozen` does from above. */
   frozenBranch(name: string): string | undefined {
-    return lineageOf(name).find((above) => this.settingsOf(above).frozenBelow);
+    return lineageOf(name).find((above) => {
+      const settings = this.settingsOf(above);
+      return settings.frozenBelow || (above !== name && covers(settings, "frozen"));
+    });
+  }
+
+  /** The names above these accounts whose settings limit their branch. Those of each account begin with the narrowest. */
+  limitedAbove(accounts: readonly AccountKey[]): AccountKey[] {
+    const above = accounts.flatMap((key) => lineageOf(key).slice(0, -1).reverse() as AccountKey[]);
+    return [...new Set(above)].filter((key) => limitsBranch(this.settingsOf(nameOf(key))));
+  }
+
+  /** The open accounts below a name, in all currencies. */
+  accountsBelow(name: string): AccountKey[] {
+    return [...this.accounts.keys()].filter((key) => nameOf(key).startsWith(`${name}:`));
   }
 
   /** The code of its plain account. */
@@ -259,6 +283,15 @@ export class Book {
     const sums = sumsAbove(this, opened).filter((key) => !this.sums.has(key));
     const openedByList = [...this.supposed.keys()].filter((key) => !this.accounts.has(key));
     return sums.filter((key) => !openedByList.some((account) => isUnder(account, key)));
+  }
+
+  /** The same for the sums of names, which only an account below the name begins. */
+  newNameSums(resolved: Resolved): AccountKey[] {
+    const opened = movedBy(resolved).filter((key) => this.state(key) === undefined);
+    const planned = this.limitedAbove([...this.supposed.keys()]);
+    return this.limitedAbove(opened).filter(
+      (key) => !this.nameSums.has(key) && !planned.includes(key),
+    );
   }
 
   version(key: AccountKey): bigint {

@@ -18,6 +18,7 @@ import {
   lineageOf,
   movedBy,
   namedBy,
+  noTotals,
   outcomes,
   pendingOf,
   postedBy,
@@ -155,7 +156,30 @@ export const sharedSituations = [
   "guard on a sum of over 48 accounts",
 ] as const;
 
-type Situation = (typeof situations | typeof bundleSituations | typeof sharedSituations)[number];
+/** Those of level 9. */
+export const branchSituations = [
+  "zero passes a freeze",
+  "frozen by a name above",
+  "old field keeps its meaning",
+  "branch inferred",
+  "limit counts older accounts",
+  "limit counts again",
+  "count lacks room",
+  "name's sum begins with its own account",
+  "refused by a name's sum",
+  "refused by a name's sum after its list moved it",
+  "forced past a name's sum",
+  "expiry in a name's sum",
+  "stopped by the accounts below",
+  "exact line above other accounts",
+] as const;
+
+type Situation = (
+  | typeof situations
+  | typeof bundleSituations
+  | typeof sharedSituations
+  | typeof branchSituations
+)[number];
 
 /** What booking an entry would do. */
 export function planOf(book: Book, resolved: Resolved, day: number, poster: string) {
@@ -187,6 +211,7 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
     transfers: released.length + postedBy(resolved).length + pendingOf(resolved).length,
     opened: moved.filter((key) => book.state(key) === undefined),
     sums: book.newSums(resolved),
+    nameSums: book.newNameSums(resolved),
     late: [...posted].filter((key) => day < (book.state(key)?.latestDay ?? 0)),
     totals: ([] as number[]).concat(
       ...moved.map((key) => {
@@ -271,7 +296,10 @@ export class ReferenceBooks {
       if (plan.late.includes(key)) this.backdate(book.accounts.get(key)!.lateDays, day);
     }
     for (const key of plan.sums) book.sums.add(key);
-    this.accounts += opened.length + plan.sums.length;
+    for (const key of plan.nameSums) book.nameSums.add(key);
+    if (plan.nameSums.some((key) => book.totals(key) !== noTotals))
+      this.count("name's sum begins with its own account");
+    this.accounts += opened.length + plan.sums.length + plan.nameSums.length;
     const booked: Booked = {
       book,
       totals,
@@ -313,6 +341,8 @@ export class ReferenceBooks {
     this.count(outcome);
     if (outcome === "expired" && sumsAbove(book, accounts).length > 0)
       this.count("expiry in a sum");
+    if (outcome === "expired" && book.limitedAbove(accounts).length > 0)
+      this.count("expiry in a name's sum");
     if (book.count?.isComplete === false) this.count("entry during a count");
     if (entry.action !== "") this.count(entry.action);
     if (entry.size > 0 && target) this.count("list with a link");

@@ -1,9 +1,10 @@
-/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7, §9 and §10). */
+/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7 and §9 to §11). */
 import { type Book, isUnder, movedBy, type Resolved, sum, type Totals } from "./book.ts";
 import { sumGrowsByDebit } from "./shared.ts";
 import {
   type AccountKey,
   type Expectation,
+  isExactLine,
   isOfBranch,
   type Line,
   lineBranchesOf,
@@ -133,6 +134,17 @@ export function branchOfLine(book: Book, resolved: Resolved, line: number): Bran
   const { entry } = resolved;
   const key = entry.copied ? undefined : lineBranchesOf(entry)[line];
   return key === undefined ? null : new Branch(book, resolved, key, statedByLine(entry, line));
+}
+
+/** From level 9: the branch of the line's own `upTo` account, on the side that the line lowers. Null if it does not limit the line. */
+export function ownBranchOfLine(book: Book, resolved: Resolved, line: number): Branch | null {
+  const { entry } = resolved;
+  const { upTo } = entry.asks[line]!;
+  if (book.ledger.level < 9 || upTo === "" || entry.copied || isExactLine(entry, line)) return null;
+  const { debit, credit, [upTo]: key } = entry.lines[line]!;
+  if (lineBranchesOf(entry)[line] !== undefined || (isUnder(debit, key) && isUnder(credit, key)))
+    return null;
+  return new Branch(book, resolved, key, upTo === "credit");
 }
 
 /** All that limit the entry, in order, with the account and line that a refusal names. */

@@ -37,6 +37,7 @@ export interface Settings {
   frozen?: boolean;
   frozenBelow?: boolean;
   shared?: SharedLimits;
+  branch?: Partial<Record<"frozen" | "min" | "max", true>>;
 }
 
 function entriesOf(value: unknown, countMax: number): [string, unknown][] {
@@ -126,7 +127,12 @@ export function parseSettings(json: string, chart: Chart, level: number): Settin
     "frozen",
     ...(level < 5 ? [] : ["frozenBelow"]),
     ...(level < 8 ? [] : ["shared"]),
+    ...(level < 9 ? [] : ["branch"]),
   );
+  if (settings.branch !== undefined) {
+    checkFields(settings.branch, "frozen", "min", "max");
+    demand(Object.values(settings.branch).every((value) => value === true));
+  }
   if (settings.shared !== undefined) {
     checkFields(settings.shared, "min", "max");
     checkSharedLimits(settings.shared, chart);
@@ -146,6 +152,13 @@ export function parseSettings(json: string, chart: Chart, level: number): Settin
   checkLimit(settings.max, chart);
   return settings;
 }
+
+/** Whether the field freezes or limits the accounts below its name (§11). */
+export const covers = (settings: Settings, field: "frozen" | "min" | "max"): boolean =>
+  Boolean(settings.branch?.[field] && settings[field]);
+
+export const limitsBranch = (settings: Settings): boolean =>
+  covers(settings, "min") || covers(settings, "max");
 
 /** Part by part, a pattern that names the part wins over one with a `*`, and that over one which has ended. */
 export function ruleOf({ accounts }: Chart, name: string): Rule | undefined {

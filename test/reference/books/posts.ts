@@ -2,9 +2,9 @@
  * `post_entries` on the reference model. It executes a request group by group: a list, or any other item alone. Unlike
  * the ledger, it judges an entry once, and books the plans of a group after the last.
  */
-import { type Book, isUnder } from "./book.ts";
+import { type Book, isUnder, namedBy, type Resolved } from "./book.ts";
 import { type Plan, planOf, type ReferenceBooks } from "./books.ts";
-import { Branch, branchAccountsMax, branchesOf } from "./branches.ts";
+import { Branch, branchAccountsMax, branchesOf, ownBranchOfLine } from "./branches.ts";
 import { idsAreFree, type Room } from "./room.ts";
 import {
   dateFault,
@@ -31,6 +31,7 @@ import {
   encodeMovements,
   type Item,
   isAsked,
+  isExactLine,
   isMarked,
   isPadded,
   Kind,
@@ -203,6 +204,7 @@ export class Posts {
     const { resolved, day, totals, transfers, opened } = decided;
     if (!idsAreFree(books, time, transfers, opened.length)) return null;
     this.countAccepted(decided);
+    this.countCovered(decided);
     plans.push(decided);
     book.suppose(resolved, day, time);
     const moves = resolved.target || entry.asks.length > 0 ? encodeMovements(resolved) : [];
@@ -240,11 +242,14 @@ export class Posts {
       if (isTooLarge)
         return { status: "accounts_below", about: { account, line, figures: [0n, 0n] } };
     }
+    const tooMany = this.searchBelowLines(linked);
+    if (tooMany !== null) return tooMany;
     const resolved = workOut(book, linked);
     room.readFreezes(book, resolved);
     for (const key of resolved.accounts)
       if (!book.state(key)) room.read(book.settings.get(nameOf(key))?.at(-1));
-    for (const key of book.newSums(resolved)) room.read(book.settings.get(nameOf(key))?.at(-1));
+    for (const key of [...book.newSums(resolved), ...book.newNameSums(resolved)])
+      room.read(book.settings.get(nameOf(key))?.at(-1));
     const refusal = judge(book, resolved);
     if (
       refusal?.status === "account_frozen" &&
@@ -252,6 +257,10 @@ export class Posts {
       refusal.about!.figures[0]! > 0n
     )
       books.count("frozen from above");
+    if (refusal?.status === "account_frozen") {
+      const above = book.frozenBranch(nameOf(refusal.about!.account));
+      if (above && !book.settingsOf(above).frozenBelow) books.count("frozen by a name above");
+    }
     if (refusal?.ofSum) this.countRefusedBySum(refusal);
     else if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {
       const { available, highest } = book.figures(refusal.about!.account);
@@ -262,7 +271,8 @@ export class Posts {
     if (refusal?.isBackwards) books.count("refused as backwards");
     if (refusal !== null) return refusal;
     const passed = entry.forces.length > 0 ? judge(book, resolved, []) : null;
-    if (passed?.ofSum) books.count("forced past a sum");
+    if (passed?.ofSum)
+      books.count(passed.ofSum.isOfName ? "forced past a name's sum" : "forced past a sum");
     else if (passed !== null)
       books.count(
         passed.status === "account_frozen" ? "forced past a freeze" : "forced past a limit",
@@ -274,15 +284,63 @@ export class Posts {
     return planOf(book, resolved, bookedOn, poster);
   }
 
+  /** Finds each branch of a line's own `upTo` account once. */
+  private searchBelowLines(resolved: Resolved): Refusal | null {
+    const searched = new Set<AccountKey>();
+    let below = 0;
+    for (const line of resolved.entry.asks.keys()) {
+      const branch = ownBranchOfLine(this.book, resolved, line);
+      if (branch === null || branch.isShared || searched.has(branch.key)) continue;
+      searched.add(branch.key);
+      const others = Math.max(0, branch.accounts.length - 1);
+      this.room.work -= others < branchAccountsMax ? others : 97;
+      if (others >= branchAccountsMax)
+        return {
+          status: "accounts_below",
+          about: { account: branch.key, line, figures: [0n, 0n] },
+        };
+      below += others;
+      if (below > 4000) return { status: "too_large" };
+    }
+    return null;
+  }
+
+  private countCovered({ resolved, after }: Plan): void {
+    const { books, book } = this;
+    const { entry, lines } = resolved;
+    const isFrozen = (key: AccountKey) =>
+      book.settingsOf(nameOf(key)).frozen || book.frozenBranch(nameOf(key));
+    if (entry.forces.length === 0 && namedBy(resolved).some(isFrozen))
+      books.count("zero passes a freeze");
+    for (const [line, { upTo, floor }] of entry.asks.entries()) {
+      if (upTo === "" || books.level < 9) continue;
+      const key = lines[line]![upTo];
+      const left = book.figures(key, after.get(key)).available;
+      if (isExactLine(entry, line) && (book.branches.get(key)?.length ?? 0) > 1)
+        books.count("exact line above other accounts");
+      if (
+        left > floor &&
+        (ownBranchOfLine(book, resolved, line)?.available(after) ?? left) <= floor
+      )
+        books.count("stopped by the accounts below");
+    }
+  }
+
   private countRefusedBySum({ about, ofSum }: Refusal): void {
     const { books, book } = this;
     const { account } = about!;
+    const isInList = [...book.supposed.keys()].some((key) => isUnder(key, account));
+    if (ofSum!.isOfName) {
+      books.count(
+        isInList ? "refused by a name's sum after its list moved it" : "refused by a name's sum",
+      );
+      return;
+    }
     books.count("refused by a sum");
     if (ofSum!.diverts) books.count("hold not diverted past a sum");
     const own = Object.values(book.settingsOf(nameOf(account)).shared ?? {});
     if (own.some(Boolean)) books.count("refused by a sum's own limit");
-    if ([...book.supposed.keys()].some((key) => isUnder(key, account)))
-      books.count("refused by a sum after its list moved it");
+    if (isInList) books.count("refused by a sum after its list moved it");
   }
 
   private countAccepted({ resolved, moved, late, day, after }: Plan): void {

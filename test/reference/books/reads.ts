@@ -68,12 +68,14 @@ function withFollowers({ words, parts, followers }: Booked, moment: bigint): num
   return words.concat(chain(parts), left ? [7, ...amounts(...left)] : [], chain(followers), 0);
 }
 
-/** A chart or settings, which lack `shared` unless the query asks for it. */
+/** A chart or settings, which lack `shared` and `branch` unless the query asks for them. */
 function shown({ kind, words }: Stored, { flags }: Query): number[] {
-  if (flags & 1) return words;
+  const hidden = ["shared", "branch"].filter((_, bit) => (flags & (1 << bit)) === 0);
   const reader = new Reader(words.slice(16));
   const name = kind === "settings" ? text(reader.text(200)) : [];
-  const content = name.concat(text(hiding(reader.text(2 ** 19))));
+  const content = name.concat(
+    text(hidden.reduce((json, field) => hiding(json, field), reader.text(2 ** 19))),
+  );
   const rest = content.concat(reader.take(reader.left));
   return words
     .slice(0, 16)

@@ -7,13 +7,18 @@ import { idAt, type Plan, type ReferenceBooks, sizeOf } from "./books.ts";
 import { cellsOf, nameOf, text } from "./wire.ts";
 
 /** The most cells, transfers, postings and accounts that it could take. */
-function rowsOf({ record, opened, sums, late, transfers, resolved }: Plan): number[] {
+function rowsOf({ record, opened, sums, nameSums, late, transfers, resolved }: Plan): number[] {
   const opening = opened.reduce(
     (cells, key) => cells + 2 * cellsOf(19 + text(nameOf(key)).length),
     0,
   );
   const cells = cellsOf(sizeOf(record)) + opening + 6 * late.length;
-  return [cells, transfers, resolved.accounts.length, opened.length + sums.length];
+  return [
+    cells,
+    transfers,
+    resolved.accounts.length,
+    opened.length + sums.length + nameSums.length,
+  ];
 }
 
 export class Room {
@@ -48,9 +53,14 @@ export class Room {
   /** An account looks at the names above it, if a branch was frozen or thawed since its last line. */
   readFreezes(book: Book, resolved: Resolved): void {
     for (const key of namedBy(resolved)) {
+      if (book.ledger.level >= 9 && book.state(key) === undefined) continue;
       if ((book.state(key)?.freezes ?? 0) !== book.freezes)
         this.work -= lineageOf(book.frozenBranch(nameOf(key)) ?? nameOf(key)).length;
     }
+  }
+
+  get accountsLeft(): number {
+    return this.ends[3]! - this.books.accounts;
   }
 
   has(...rows: number[]): boolean {

@@ -12,8 +12,8 @@ import {
   sum,
   type Totals,
 } from "./book.ts";
-import { Branch, backwards, branchOfLine, cut, guardedBy } from "./branches.ts";
-import { boundOf } from "./chart.ts";
+import { Branch, backwards, branchOfLine, cut, guardedBy, ownBranchOfLine } from "./branches.ts";
+import { boundOf, covers, limitsBranch } from "./chart.ts";
 import { sharedBound, sumGrowsByDebit, sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
@@ -36,7 +36,7 @@ export interface Refusal {
   readonly status: Status;
   readonly isBackwards?: boolean;
   /** If a sum refuses: whether the entry leaves it worse only because it diverts a hold. */
-  readonly ofSum?: { readonly diverts: boolean };
+  readonly ofSum?: { readonly diverts: boolean; readonly isOfName: boolean };
   readonly about?: {
     readonly account: AccountKey;
     readonly line: number;
@@ -151,7 +151,8 @@ export function workOut(book: Book, resolved: Resolved): Resolved {
         branch && ask.floor > 0n ? 0n : ask.floor,
         book.figures(key, totals.get(key)).available,
       );
-      if (branch) stopAt(ask.floor, branch.available(totals));
+      const limiting = branch ?? ownBranchOfLine(book, resolved, at);
+      if (limiting) stopAt(ask.floor, limiting.available(totals));
     }
     missing = wanted - amount;
     lines.push({ ...line, amount });
@@ -214,8 +215,9 @@ export function sumFigure(
   key: AccountKey,
   bound: "min" | "max",
   totalsOf: (account: AccountKey) => Totals | undefined,
+  byDebit?: boolean,
 ): bigint {
-  const { accounts, growsByDebit } = new Branch(book, resolved, key);
+  const { accounts, growsByDebit } = new Branch(book, resolved, key, byDebit);
   const shares = accounts.map((account) => {
     const { debits, credits, debitsHeld, creditsHeld } = totalsOf(account) ?? book.totals(account);
     const [posted, up, down] = growsByDebit
@@ -226,15 +228,39 @@ export function sumFigure(
   return sum(shares);
 }
 
-/** The first shared limit that the entry breaks (§10). */
+/** The limit that the settings of a name put on its branch, or null (§11). */
+function nameBound(book: Book, key: AccountKey, bound: "min" | "max"): bigint | null {
+  const settings = book.settingsOf(nameOf(key));
+  return covers(settings, bound)
+    ? boundOf(book.chart, currencyOf(key), bound, settings[bound])
+    : null;
+}
+
+/** The sums that judge the entry, in order. A name without an account below it has none. */
+function sumsOf(book: Book, resolved: Resolved): { key: AccountKey; isOfName: boolean }[] {
+  const moved = movedBy(resolved);
+  const others = () => [...book.supposed.keys(), ...moved];
+  const hasSum = (key: AccountKey) =>
+    limitsBranch(book.settingsOf(nameOf(key))) &&
+    [...(book.branches.get(key) ?? []), ...others()].some(
+      (one) => one !== key && isUnder(one, key),
+    );
+  const ofNames = new Set([...book.limitedAbove(moved), ...moved.filter(hasSum)]);
+  return [
+    ...sumsAbove(book, moved).map((key) => ({ key, isOfName: false })),
+    ...[...ofNames].map((key) => ({ key, isOfName: true })),
+  ];
+}
+
+/** The first limit on a sum that the entry breaks (§10 and §11). */
 function judgeSums(
   book: Book,
   resolved: Resolved,
   isForced: (account: AccountKey) => boolean,
 ): Refusal | null {
   const { lines, released } = resolved;
-  for (const key of sumsAbove(book, movedBy(resolved))) {
-    const byDebit = sumGrowsByDebit(book.chart, nameOf(key));
+  for (const { key, isOfName } of sumsOf(book, resolved)) {
+    const byDebit = isOfName ? book.growsByDebit(key) : sumGrowsByDebit(book.chart, nameOf(key));
     const has = (account: AccountKey) => isUnder(account, key);
     const isWithin = ({ debit, credit }: Line) => has(debit) && has(credit);
     const diverts =
@@ -242,9 +268,10 @@ function judgeSums(
     const before = diverts ? book.totalsAfter({ ...resolved, lines: [] }) : new Map();
     const after = book.totalsAfter(resolved);
     for (const bound of ["min", "max"] as const) {
-      const limit = sharedBound(book, key, bound);
+      const limit = (isOfName ? nameBound : sharedBound)(book, key, bound);
       if (limit === null) continue;
-      const figure = sumFigure.bind(null, book, resolved, key, bound);
+      const figure = (totalsOf: (account: AccountKey) => Totals | undefined) =>
+        sumFigure(book, resolved, key, bound, totalsOf, byDebit);
       const isBeyond = (a: bigint, b: bigint) => (bound === "min" ? a < b : a > b);
       const earlier = figure((one) => before.get(one));
       const whole = figure((one) => after.get(one));
@@ -257,7 +284,7 @@ function judgeSums(
       return {
         status: bound === "min" ? "below_minimum" : "above_maximum",
         about: { account: key, line, figures: [cut(whole), limit] },
-        ofSum: { diverts: !isBeyond(whole, present) },
+        ofSum: { diverts: !isBeyond(whole, present), isOfName },
       };
     }
   }
@@ -275,7 +302,8 @@ export function judge(
   const settingsOf = (key: AccountKey) => book.settingsOf(nameOf(key));
   const isForced = (key: AccountKey, bit: number) =>
     forces.some(({ name, past }) => name === nameOf(key) && past & bit);
-  const named = new Set(namedBy(resolved));
+  const moves = ({ amount }: Line) => amount > 0n || book.ledger.level < 9;
+  const named = new Set(namedBy({ ...resolved, lines: lines.filter(moves) }));
   const refuse = (
     status: Status,
     account: AccountKey,
@@ -283,9 +311,12 @@ export function judge(
     figures = [0n, 0n],
   ): Refusal => {
     const side = book.growsByDebit(account) === raises ? "debit" : "credit";
-    const blamed = lines.findIndex((line) => line[side] === account);
+    const counts = (line: Line) => status !== "account_frozen" || moves(line);
+    const blamed = lines.findIndex((line) => counts(line) && line[side] === account);
     const line =
-      blamed >= 0 ? blamed : lines.findIndex((one) => accountsOf([one]).includes(account));
+      blamed >= 0
+        ? blamed
+        : lines.findIndex((one) => counts(one) && accountsOf([one]).includes(account));
     return { status, about: { account, line, figures } };
   };
   const expectations = entry.unguarded ? [] : entry.expectations;

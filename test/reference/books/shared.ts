@@ -96,15 +96,15 @@ export function sharedConflicts({ chart, count }: Book, { shared: next = {} }: C
 }
 
 /** The stored JSON of a change that lacks the field. */
-export function carrying(json: string, shared: object): string {
+export function adding(json: string, field: string, value: object): string {
   const comma = Object.keys(JSON.parse(json)).length > 0 ? "," : "";
-  return `${json.slice(0, json.lastIndexOf("}")).trimEnd()}${comma}"shared":${JSON.stringify(shared)}}`;
+  return `${json.slice(0, json.lastIndexOf("}")).trimEnd()}${comma}"${field}":${JSON.stringify(value)}}`;
 }
 
-/** What a reader without the flag gets. A chart keeps the notes in its first `zone`. */
-export function hiding(json: string): string {
-  const { shared, ...others } = JSON.parse(json);
-  if (shared === undefined) return json;
+/** What a reader without the field's flag gets. A chart keeps the notes in its first `zone`. */
+export function hiding(json: string, field: string): string {
+  const { [field]: hidden, ...others } = JSON.parse(json);
+  if (hidden === undefined) return json;
   const notes = /^\{("zone":\[.+?\],)"\w+":/.exec(json)?.[1] ?? "";
   return `{${notes}${JSON.stringify(others).slice(1)}`;
 }

@@ -367,6 +367,10 @@ export function statedByLine({ onSides, free }: Entry, line: number): boolean | 
   return [undefined, true, false][code ?? 0];
 }
 
+/** Whether the line's `upTo` means only its account. */
+export const isExactLine = ({ free }: Entry, line: number): boolean =>
+  free.find(({ kind }) => kind === sidesKind)?.content[line] === 3;
+
 export const marksSides = (entry: Entry): boolean =>
   entry.onSides || entry.expectations.some(({ flags }) => flags >= 16);
 

@@ -1,13 +1,21 @@
 /** Requests that write, and pulses, on the reference model of books. posts.ts has the entries. */
+import { isDeepStrictEqual } from "node:util";
 import { Book, type Stored } from "./book.ts";
 import { type NewRecord, planOf, type ReferenceBooks, sizeOf } from "./books.ts";
-import { conflicts, parseChart, parseSettings } from "./chart.ts";
+import {
+  conflicts,
+  covers,
+  limitsBranch,
+  parseChart,
+  parseSettings,
+  type Settings,
+} from "./chart.ts";
 import { Posts } from "./posts.ts";
 import { idsAreFree, Room } from "./room.ts";
 import { dateFault, deadlineOf, settle } from "./rules.ts";
 import {
+  adding,
   Count,
-  carrying,
   countingIn,
   sharedConflicts,
   sumGrowsByDebit,
@@ -24,6 +32,7 @@ import {
   isName,
   Kind,
   lastDay,
+  nameOf,
   type Result,
   rowsMax,
   type Status,
@@ -64,6 +73,18 @@ export function beginOp(books: ReferenceBooks, step: ExpiryStep | null): void {
   expireHolds(books, step.cutoff + 8190n, 0, step.rows);
   books.skipsEntries = [...books.openHolds].some((hold) => deadlineOf(hold) <= step.cutoff);
 }
+
+/** The `branch` that the ledger gives settings which state none (§11). */
+function inferBranch(before: Settings, next: Settings): Settings["branch"] {
+  const fields = (["frozen", "min", "max"] as const).filter(
+    (field) =>
+      next[field] && (covers(before, field) || !isDeepStrictEqual(before[field], next[field])),
+  );
+  return fields.length > 0 ? Object.fromEntries(fields.map((field) => [field, true])) : undefined;
+}
+
+const detailOf = (settings: Settings): number =>
+  +Boolean(settings.frozenBelow) + 2 * +covers(settings, "frozen") + 4 * +limitsBranch(settings);
 
 /** One request. A method returns null if the request ends before the item. */
 export class Write {
@@ -137,7 +158,7 @@ export class Write {
     const old = book.charts.at(-1)?.chart;
     const carried = chart.shared ? undefined : old?.shared;
     chart.shared ??= carried;
-    const json = text(carried ? carrying(item.json, carried) : item.json);
+    const json = text(carried ? adding(item.json, "shared", carried) : item.json);
     const gains = old && countingIn(old).some((pattern) => !countingIn(chart).includes(pattern));
     if (gains && !book.count?.isComplete) books.count("pattern in force too early");
     if (old && (conflicts(old, chart) || sharedConflicts(book, chart))) return "chart_conflict";
@@ -225,20 +246,37 @@ export class Write {
     });
     if (item === null || !isName(item.name)) return "malformed";
     const { version, name, settings } = item;
-    const fields = Object.keys(settings).sort().join();
-    const suitsGroup = ["frozenBelow", "shared", "frozenBelow,shared"].includes(fields);
+    const { books, room } = this;
+    const before = book.settingsOf(name);
+    const infers = books.level >= 9 && !settings.branch && item.json[0] !== " ";
+    const inferred = infers ? inferBranch(before, settings) : undefined;
+    if (inferred) settings.branch = inferred;
+    const mayFreeze = books.level >= 9 && settings.frozen === Boolean(settings.branch?.frozen);
+    const fields = Object.keys(settings);
+    const suits = (field: string) =>
+      field === "frozen" ? mayFreeze : /^(frozenBelow|shared|branch)$/.test(field);
+    const suitsGroup = fields.length > 0 && fields.every(suits);
     if (book.rule(name) === undefined && !(suitsGroup && book.isGroup(name)))
       return "unknown_account";
     if (settings.shared && sumGrowsByDebit(book.chart, name) === undefined)
       return "unknown_account";
     const earlier = book.settings.get(name) ?? [];
-    this.room.work -= book.ledgers.length;
-    this.room.read(earlier.at(-1));
+    room.work -= book.ledgers.length;
+    room.read(earlier.at(-1));
+    const below = book.accountsBelow(name);
+    const counted = limitsBranch(settings) && !limitsBranch(before) ? below : [];
+    const countMax = Math.min(4000, room.accountsLeft);
+    room.work -= 4 * Math.min(counted.length, countMax + 1);
+    if (counted.length > countMax) {
+      books.count("count lacks room");
+      return countMax < 4000 ? null : "accounts_below";
+    }
     if (version !== earlier.length) return "outdated";
-    const { shared = {} } = book.settingsOf(name);
+    const { shared = {} } = before;
     const carries = !settings.shared && Object.keys(shared).length > 0;
     if (carries) settings.shared = shared;
-    const json = text(carries ? carrying(item.json, shared) : item.json);
+    const carried = carries ? adding(item.json, "shared", shared) : item.json;
+    const json = text(inferred ? adding(carried, "branch", inferred) : carried);
     if (json[0]! > 32_768) return "too_large";
     const record: NewRecord = {
       kind: "settings",
@@ -246,15 +284,30 @@ export class Write {
       poster: this.request.poster,
       sequence: version,
       target: earlier[0],
-      detail: settings.frozenBelow ? 1 : 0,
+      detail: detailOf(settings),
     };
-    const changesFreeze = !settings.frozenBelow !== !book.settingsOf(name).frozenBelow;
-    const derived = Array(changesFreeze ? Math.max(0, 33 - sizeOf(record)) : 0).fill(0);
+    const changed = detailOf(settings) ^ detailOf(before);
+    const countsUp =
+      changed & 1 || (changed && book.freezes === 0) || (changed & 2 && below.length > 0);
+    const derived = Array(countsUp ? Math.max(0, 33 - sizeOf(record)) : 0).fill(0);
     const stored = this.store(book, { ...record, derived });
     if (stored === null) return null;
-    if (changesFreeze) book.freezes += 1;
-    if (carries) this.books.count("shared carried over settings");
+    if (countsUp) book.freezes += 1;
+    if (carries) books.count("shared carried over settings");
+    if (inferred) books.count("branch inferred");
+    if (
+      infers &&
+      (["frozen", "min", "max"] as const).some(
+        (field) => settings[field] && !covers(settings, field),
+      )
+    )
+      books.count("old field keeps its meaning");
     book.settings.set(name, [...earlier, { settings, ...stored }]);
+    for (const key of book.limitedAbove(counted).filter((key) => nameOf(key) === name)) {
+      books.count(book.nameSums.has(key) ? "limit counts again" : "limit counts older accounts");
+      if (!book.nameSums.has(key)) books.accounts += 1;
+      book.nameSums.add(key);
+    }
     return "ok";
   }
 }

@@ -2,7 +2,12 @@
  * Counts what the model answers, which is what replicas answer: statuses of the two create operations, what queries
  * find, and the edges that a mistake by one would move.
  */
-import { bundleSituations, markSituations, sharedSituations } from "../../reference/books/books.ts";
+import {
+  branchSituations,
+  bundleSituations,
+  markSituations,
+  sharedSituations,
+} from "../../reference/books/books.ts";
 import { deadlineOf, isExpiry } from "../../reference/copies.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import {
@@ -55,7 +60,7 @@ const copies = {
 };
 
 const ofBooks = new Map<string, number>(
-  [...markSituations, ...bundleSituations, ...sharedSituations].map((name) => [
+  [...markSituations, ...bundleSituations, ...sharedSituations, ...branchSituations].map((name) => [
     name,
     situation(`books: ${name}`),
   ]),

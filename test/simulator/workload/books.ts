@@ -38,6 +38,7 @@ import { makeAccount, makeSettling, makeTransfer } from "../../reference/make.ts
 import { encodeRequest, Operation } from "../../reference/operations.ts";
 import { TransferFlag } from "../../reference/records.ts";
 import { BranchMaker } from "./branches.ts";
+import { CoverMaker } from "./covered.ts";
 import { ExtensionMaker } from "./extensions.ts";
 import { ListMaker } from "./lists.ts";
 import { SharedMaker } from "./shared.ts";
@@ -239,6 +240,11 @@ export class BookWorkload {
     return this.books.level >= 8 && this.book.charts.length > 0 && this.random.chance(chance);
   }
 
+  /** The same for level 9. */
+  private covers(chance: number): boolean {
+    return this.books.level >= 9 && this.book.charts.length > 0 && this.random.chance(chance);
+  }
+
   private get shared(): SharedMaker {
     return new SharedMaker(this.random, this.book);
   }
@@ -429,6 +435,8 @@ export class BookWorkload {
       const holds = [...this.books.openHolds].filter(({ book }) => book === this.book);
       this.shared.aim(entry, holds, moved ?? []);
     }
+    if (this.covers(moved?.length ? 0.25 : 0.15))
+      new CoverMaker(random, this.book).aim(entry, moved ?? []);
     entry.accounts = [
       ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),
     ];
@@ -551,6 +559,7 @@ export class BookWorkload {
 
   private change(): Item {
     const { book, random } = this;
+    if (this.covers(0.3)) return new CoverMaker(random, book).settings();
     if (this.shares(0.5) || (this.shares(0.6) && this.shared.isUrgent)) return this.shared.change();
     if (book.charts.length === 0 || random.chance(0.15)) {
       return {

@@ -1,9 +1,10 @@
 /**
  * The sums of a draft's accounts, as they would be after it. Like the accounts, they are copies until the entry is booked.
  *
- *     gather ─▶ find, if an account is new ─▶ apply ─▶ (limits.ts) ─▶ plan, or join each new account and write
+ *     gather ─▶ find, for such accounts ─▶ apply ─▶ (limits.ts) ─▶ plan, or join each new account and write
  *
- * An open account points to its sums, and loading it has loaded them. So only a new account needs names or the disk.
+ * An open account points to its shared sums, and loading it has loaded them. So only a new account needs names or the disk,
+ * and one that may belong to the sum of a name (name-sums.ts).
  */
 import { copyWords } from "../../../core/copy-words.ts";
 import { movedAccountsMax } from "../../../protocol/books/entry.ts";
@@ -19,14 +20,17 @@ import type { Draft } from "../draft.ts";
 import { Domain, keyWords, lengthOfParts } from "../keys.ts";
 import { type BookParts, loadSettings } from "../parts.ts";
 import { cellsFor } from "../records.ts";
+import { NameSums } from "./name-sums.ts";
 import { SumCopies } from "./sum-copies.ts";
 import { addChange, applyOwnLimits, depthOf, sumRow, writeEmptySum, writeSumKey } from "./sums.ts";
 
-const { sharedDepths } = bookLimits;
-const sumsMax = sharedDepths * movedAccountsMax;
+const { sharedDepths, nameDepth } = bookLimits;
+/** The slots of an account's shared sums, and then one for each name at or above it. */
+export const sumSlots = sharedDepths + nameDepth;
+const sumsMax = sumSlots * movedAccountsMax;
 
-/** A *member* is one account in one sum. Its number is the account's place times `sharedDepths`, plus the sum's slot. */
-export const placeOfMember = (member: number): number => Math.floor(member / sharedDepths);
+/** A *member* is one account in one sum. Its number is the account's place times `sumSlots`, plus the sum's slot. */
+export const placeOfMember = (member: number): number => Math.floor(member / sumSlots);
 
 export class DraftSums {
   /** Numbered as the draft's accounts meet them. */
@@ -43,23 +47,30 @@ export class DraftSums {
   private readonly sumOfMember = new Int32Array(sumsMax);
   readonly next = new Int32Array(sumsMax);
   private readonly key = new Uint32Array(keyWords);
+  private readonly ofNames: NameSums;
+  /** What `find` must look for. */
+  private hasNew = false;
+  private hasNames = false;
 
   constructor(
     private readonly parts: BookParts,
     private readonly draft: Draft,
-  ) {}
+  ) {
+    this.ofNames = new NameSums(parts, draft, this);
+  }
 
-  /** For an applied draft. Returns true if it must `find` sums. */
-  gather(book: Book): boolean {
+  /** For an applied draft. Returns true if it must `find` sums. @param hasNames - See `mayHaveNameSums`. */
+  gather(book: Book, hasNames: boolean): boolean {
     const { draft } = this;
     const { accounts } = this.parts;
     let hasNew = false;
     this.count = 0;
     this.opens = 0;
-    this.copies.places.clear(sharedDepths * draft.count);
+    this.ofNames.clear();
+    this.copies.places.clear(sumSlots * draft.count);
     for (let place = 0; place < draft.count; place += 1) {
-      const member = place * sharedDepths;
-      for (let slot = 0; slot < sharedDepths; slot += 1) this.sumOfMember[member + slot] = none;
+      const member = place * sumSlots;
+      for (let slot = 0; slot < sumSlots; slot += 1) this.sumOfMember[member + slot] = none;
       if (draft.uses[place] === 0) continue;
       if (draft.rows[place]! < 0) hasNew = this.gatherByName(book, place) || hasNew;
       for (let slot = 0; slot < sharedDepths; slot += 1) {
@@ -69,7 +80,9 @@ export class DraftSums {
         this.add(member + slot, words, accounts.at(row), depthOf(words, accounts.at(row)), row);
       }
     }
-    return hasNew;
+    this.hasNew = hasNew;
+    this.hasNames = hasNames;
+    return hasNew || hasNames;
   }
 
   private gatherByName({ rules, number }: Book, place: number): boolean {
@@ -80,9 +93,16 @@ export class DraftSums {
       const length = lengthOfParts(moves.memory, nameAt, depth);
       const nameKey = this.parts.index.hash.of(number, Domain.name, moves.memory, nameAt, length);
       writeSumKey(this.key, 0, nameKey, moves.currency(place));
-      this.add(place * sharedDepths + slot, this.key, 0, depth, none);
+      this.add(place * sumSlots + slot, this.key, 0, depth, none);
     }
     return depths.length > 0;
+  }
+
+  /** Makes an account a member of the sum of a name. Returns that sum. */
+  addToName(place: number, key: Uint32Array, depth: number, row: number): number {
+    const slot = sharedDepths + depth - 1;
+    this.add(place * sumSlots + slot, key, 0, depth, row);
+    return this.inSlot(place, slot);
   }
 
   private add(member: number, key: Uint32Array, at: number, depth: number, row: number): void {
@@ -100,8 +120,13 @@ export class DraftSums {
     this.sumOfMember[member] = sum;
   }
 
-  /** Finds the rows of the sums that only new accounts have named, and begins those that have none. */
   *find(book: Book): Work {
+    if (this.hasNew) yield* this.findShared(book);
+    if (this.hasNames) yield* this.ofNames.find(book);
+  }
+
+  /** Finds the rows of the sums that only new accounts have named, and begins those that have none. */
+  private *findShared(book: Book): Work {
     const { parts, rows } = this;
     const { accounts, loaded, room } = parts;
     const { moves, planned } = this.draft;
@@ -149,11 +174,11 @@ export class DraftSums {
 
   /** The sum in one slot of an account, or `none`. */
   inSlot(place: number, slot: number): number {
-    return this.sumOfMember[place * sharedDepths + slot]!;
+    return this.sumOfMember[place * sumSlots + slot]!;
   }
 
   has(sum: number, place: number): boolean {
-    for (let slot = 0; slot < sharedDepths; slot += 1)
+    for (let slot = 0; slot < sumSlots; slot += 1)
       if (this.inSlot(place, slot) === sum) return true;
     return false;
   }
@@ -162,24 +187,27 @@ export class DraftSums {
   plan(): void {
     const { planned } = this.draft;
     if (this.count === 0) return;
-    planned.sums ??= new SumCopies(sharedDepths * roomMax);
+    planned.sums ??= new SumCopies(sumSlots * roomMax);
     for (let sum = 0; sum < this.count; sum += 1)
       planned.sums.keep(this.copies.words, sum * sumRow.words);
   }
 
-  /** Before a new account is added to the table: adds its new sums, and points it to all. */
+  /** Before a new account is added to the table: adds its new sums, and points it to the shared ones. */
   join(place: number): void {
     const { rows, draft } = this;
-    for (let slot = 0; slot < sharedDepths && this.inSlot(place, slot) !== none; slot += 1) {
+    for (let slot = 0; slot < sumSlots; slot += 1) {
       const sum = this.inSlot(place, slot);
+      if (sum === none) continue;
       if (rows[sum] === none)
         rows[sum] = this.parts.accounts.append(this.copies.words, sum * sumRow.words);
-      pointAtSum(draft.accounts, place * bookAccountWords, slot, rows[sum]!);
+      if (slot < sharedDepths)
+        pointAtSum(draft.accounts, place * bookAccountWords, slot, rows[sum]!);
     }
   }
 
   write(): void {
     for (let sum = 0; sum < this.count; sum += 1)
       this.parts.accounts.write(this.rows[sum]!, this.copies.words, sum * sumRow.words);
+    this.ofNames.markOwnAccounts();
   }
 }

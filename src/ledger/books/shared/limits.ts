@@ -10,14 +10,14 @@
  */
 import { u128Add, u128Copy, u128Subtract } from "../../../core/u128.ts";
 import { Past, SideCode } from "../../../protocol/books/extensions.ts";
-import { BookStatus, bookLimits } from "../../../protocol/books/format.ts";
+import { BookStatus } from "../../../protocol/books/format.ts";
 import { balanceWords } from "../../../protocol/records.ts";
 import { Figure, signedCompare, typeOfSide, writeFigures } from "../amounts.ts";
 import type { Book } from "../directory.ts";
 import { none } from "../disk.ts";
 import type { Draft } from "../draft.ts";
 import { afterReleasing, divertedPlaces } from "../forced-holds.ts";
-import { type DraftSums, placeOfMember } from "./draft-sums.ts";
+import { type DraftSums, placeOfMember, sumSlots } from "./draft-sums.ts";
 import { applyChartLimits, growsByDebits, sumRow, writeBounded } from "./sums.ts";
 
 const zero = new Uint32Array(4);
@@ -31,7 +31,7 @@ interface Diversion {
 function diversionOf(draft: Draft, sums: DraftSums): Diversion {
   const { places, target, released, isForced } = draft.link;
   const sumsOf = (place: number): number[] =>
-    Array.from({ length: bookLimits.sharedDepths }, (_, slot) => sums.inSlot(place, slot));
+    Array.from({ length: sumSlots }, (_, slot) => sums.inSlot(place, slot));
   const withLine = new Set<number>();
   for (let line = 0; line < released; line += 1) {
     const credit = places[target.moves.credit(line)]!;

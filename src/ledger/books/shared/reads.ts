@@ -1,4 +1,5 @@
 /** What reads show of shared limits: the sums of a branch, and for earlier clients charts and settings without them. */
+import { withoutBranch } from "../../../protocol/books/branch-settings.ts";
 import { statedJson, withoutShared } from "../../../protocol/books/chart-notes.ts";
 import {
   QueryFlag,
@@ -18,13 +19,18 @@ import { sumRow, writeSumKey } from "./sums.ts";
 const head = recordLayout.word;
 
 /** Loads the sums of the name at this word of the request. Returns their rows, for each currency that has one. */
-export function* loadSums(parts: BookParts, book: Book, nameAt: number): Work<number[]> {
+export function* loadSums(
+  parts: BookParts,
+  book: Book,
+  nameAt: number,
+  writeKey = writeSumKey,
+): Work<number[]> {
   const { accounts, index, envelope } = parts;
   const currencies = book.ledgers.length;
   const keys = new Uint32Array(currencies * keyWords);
   const nameKey = index.hash.of(book.number, Domain.name, envelope.memory, nameAt);
   for (let currency = 0; currency < currencies; currency += 1)
-    writeSumKey(keys, currency * keyWords, nameKey, currency);
+    writeKey(keys, currency * keyWords, nameKey, currency);
   yield* accounts.load(keys, 0, currencies);
   const rows: number[] = [];
   for (let currency = 0; currency < currencies; currency += 1) {
@@ -53,7 +59,16 @@ export function* writeSums(parts: BookParts, page: Page, book: Book): Work {
 /** Writes a loaded chart or settings for a reader that may merge them, and would refuse a field that it does not know. */
 export function writeForMerging(parts: BookParts, page: Page, book: Book, item = 0): void {
   const hides = (page.flags & QueryFlag.shared) === 0 && book.rules.chart.shared !== undefined;
-  writeChanged(parts, item, hides ? withoutShared : null);
+  const { loaded } = parts;
+  const isSettings = loaded.word(head.kind, item) === RecordKind.settings;
+  const hidesBranch = (page.flags & QueryFlag.branch) === 0 && parts.coversBranches && isSettings;
+  if (hides && hidesBranch) writeChanged(parts, item, withoutBoth);
+  else writeChanged(parts, item, hides ? withoutShared : hidesBranch ? withoutBranch : null);
+}
+
+function withoutBoth(json: string): string | null {
+  const rest = withoutBranch(json);
+  return withoutShared(rest ?? json) ?? rest;
 }
 
 /** Writes a loaded chart for a list of records, from which an earlier release would export it without `inherit`. */

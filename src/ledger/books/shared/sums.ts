@@ -10,6 +10,7 @@ import { u64CompareAt, u128Copy, wordRange } from "../../../core/u128.ts";
 import type { SharedLimits } from "../../../protocol/books/chart.ts";
 import { defineWords, sumFigureWords } from "../../../protocol/books/items.ts";
 import { amountIn } from "../../../protocol/books/shared.ts";
+import type { Side } from "../../../protocol/books/values.ts";
 import { balanceWords } from "../../../protocol/records.ts";
 import { cutSum, Total, writeLimit } from "../amounts.ts";
 import { bookAccountWords, writeAccountKey } from "../book-accounts.ts";
@@ -31,8 +32,8 @@ export const sumRow = defineWords({
 });
 assert(sumRow.words === bookAccountWords, "sums and accounts share a table");
 
-/** From `depthShift` on, the flags have the number of parts in the branch's name. */
-export const SumFlag = { ownMin: 1, ownMax: 2, byDebit: 4 } as const;
+/** The last two are for name-sums.ts. From `depthShift` on, the flags have the number of parts in the branch's name. */
+export const SumFlag = { ownMin: 1, ownMax: 2, byDebit: 4, ofName: 8, ended: 16 } as const;
 const depthShift = 8;
 const bounds = [
   { field: "min", word: sumRow.min, own: SumFlag.ownMin },
@@ -66,10 +67,21 @@ export function writeEmptySum(
   currency: number,
 ): void {
   const { parts, rule } = rules.shared.matching(branch)[0]!;
+  writeNewSum(words, at, keys, keyAt, parts.length, rule.side, currency);
+}
+
+export function writeNewSum(
+  words: Uint32Array,
+  at: number,
+  keys: Uint32Array,
+  keyAt: number,
+  depth: number,
+  side: Side,
+  currency: number,
+): void {
   words.fill(0, at, at + sumRow.words);
   u128Copy(words, at, keys, keyAt);
-  words[at + sumRow.flags] =
-    (parts.length << depthShift) | (rule.side === "debit" ? SumFlag.byDebit : 0);
+  words[at + sumRow.flags] = (depth << depthShift) | (side === "debit" ? SumFlag.byDebit : 0);
   words[at + sumRow.currency] = currency;
 }
 

@@ -25,7 +25,8 @@ export function consultedBy(entry: EntryView): Consulted[] {
     const upTo = extensions.askOf(line) & upToFlags;
     if (upTo === 0) continue;
     const account = upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line);
-    consulted.push({ account, parts: extensions.branchOf(line) });
+    const own = extensions.isExact(line) ? 0 : bookLimits.nameDepth;
+    consulted.push({ account, parts: extensions.branchOf(line) || own });
   }
   return consulted;
 }
