@@ -9,7 +9,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { Deadlines } from "./checks/deadlines.ts";
 import { checkSums } from "./checks/sums.ts";
-import { byList, type Call } from "./model/calls.ts";
+import { atLevel, byList, type Call } from "./model/calls.ts";
 import { Model } from "./model/model.ts";
 import type { Situation } from "./situations.ts";
 import { Application } from "./world/application.ts";
@@ -153,7 +153,7 @@ export class Life {
   async perform(calls: readonly Call[], application: Application = this.posters[0]): Promise<void> {
     const answers = await application.send(calls);
     const outcomes = byList(calls, (call) => call).flatMap((group) =>
-      this.model.callTogether(group),
+      this.model.callTogether(group.map((call) => atLevel(call, this.cluster.level))),
     );
     for (const [index, call] of calls.entries()) {
       const { status, moved, verdict, bySum = false } = outcomes[index]!;

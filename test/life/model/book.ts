@@ -149,7 +149,7 @@ export class Book {
     const passes = (name: string, setting: "limits" | "frozen"): boolean =>
       post.force?.account === name && post.force.past.includes(setting);
     const isFrozen = (name: string) => this.isFrozen(name) && !passes(name, "frozen");
-    const moving = lines.filter(({ amount }) => amount > 0 || level < 9);
+    const moving = lines.filter(({ amount }) => amount > 0 || post.freezesZero);
     if (!releases && moving.some(({ debit, credit }) => isFrozen(debit) || isFrozen(credit)))
       return { status: "account_frozen" };
     if (!post.copied && plan.lines.some((line) => this.raisesItsBranch(line)))

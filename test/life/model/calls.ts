@@ -128,6 +128,8 @@ export interface Post {
   readonly lines?: readonly AskedLine[];
   /** A tool has made it book the amounts in its lines, whatever they ask for, and keep its date. */
   readonly copied?: boolean;
+  /** It was sent at format level 8, where a freeze also refuses a line of zero. */
+  readonly freezesZero?: boolean;
   readonly hold?: { readonly hours?: number };
   readonly settles?: string;
   readonly action?: "capture" | "release" | "capture-part" | "release-part" | "increase";
@@ -248,6 +250,14 @@ export function entryFact(entry: {
   const { memo, tags, data } = entry.texts ?? {};
   const texts = JSON.stringify({ memo, tags, data });
   return `${state}${until}, ${entry.date}, by ${entry.by}: ${linesText(entry.lines)} ${texts}`;
+}
+
+/** As a ledger at this format level judges it. An undo judges it in the same way again. */
+export function atLevel<Event extends { readonly kind: string }>(
+  event: Event,
+  level: number,
+): Event {
+  return event.kind === "post" ? { ...event, freezesZero: level < 9 } : event;
 }
 
 export function settingsFact(name: string, settings: Settings): string {

@@ -10,6 +10,7 @@ import { makeSettling } from "../../reference/make.ts";
 import { TransferFlag } from "../../reference/records.ts";
 import {
   asBooked,
+  atLevel,
   type BookCall,
   type BookEffect,
   byList,
@@ -75,18 +76,21 @@ export function withoutEndedDeadlines(items: readonly BookItem[]): BookItem[] {
 export function resubmit<Kind extends BookItem | PlainItem>(
   model: Model,
   items: readonly Kind[],
+  level: number,
 ): Kind[] {
   const isFaulty = (item: Kind): boolean => {
     const { event, moved, acknowledged } = item;
     // An expiry asks for nothing if its hold has ended, or was deleted from the list.
     if ("expires" in item && model.plain.pendingStates.get(item.expires!) !== "pending")
       return false;
-    const now = model.apply(event, acknowledged);
+    const now = model.apply(atLevel(event, level), acknowledged);
     if (now.status !== "ok") model.dropRefusal();
     return now.status !== "ok" || (moved !== undefined && `${now.moved}` !== `${moved}`);
   };
   return byList(items, ({ event }) => event).flatMap((group) => {
-    const posts = group.flatMap(({ event }) => (event.kind === "post" ? event : []));
+    const posts = group.flatMap(({ event }) =>
+      event.kind === "post" ? atLevel(event, level) : [],
+    );
     return group.length > 1 && model.refusalsOf(posts) !== null ? group : group.filter(isFaulty);
   });
 }

@@ -55,7 +55,7 @@ async function resubmitTransfers(life: Life, path: string, all: PlainItem[]): Pr
   const mistake = life.pick(all.filter(({ expires }) => expires === undefined));
   for (let items = all.filter((item) => item !== mistake); items.length > 0; ) {
     const kept = rows.filter((row) => items.some((item) => isRowOf(row, item)));
-    const [fault] = resubmit(Model.of(life.model.history), items);
+    const [fault] = resubmit(Model.of(life.model.history), items, life.cluster.level);
     const printed = await submit(life, path, [head!, ...kept]);
     life.check(
       (printed.status === 0) === !fault,
@@ -65,7 +65,7 @@ async function resubmitTransfers(life: Life, path: string, all: PlainItem[]): Pr
       const said = countIn(printed, /(\S+) transfers are in the ledger/);
       const count = items.flatMap(({ event, expires }) => (expires ? [] : event.chain)).length;
       life.checkEqual(said, count, "resubmit counts its transfers");
-      resubmit(life.model, items);
+      resubmit(life.model, items, life.cluster.level);
       return;
     }
     life.reach("resubmit stops at a transfer");
@@ -175,7 +175,7 @@ export async function resubmitBooks(
   noteReversedChanges(life, items);
   // An entry with other amounts stops the command too, but stays booked.
   const { length } = life.model.history;
-  const faults = new Set(resubmit(life.model, items));
+  const faults = new Set(resubmit(life.model, items, life.cluster.level));
   life.reach(
     "resubmit books an entry whose guarded branch has turned",
     life.model.history.slice(length).some(({ outcome }) => outcome.verdict?.isTurned),
