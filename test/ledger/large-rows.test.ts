@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import { levelLatest } from "../../src/core/format-level.ts";
+import { levelServed } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { TransferFlag } from "../../src/protocol/records.ts";
 import { positionZero } from "../../src/storage/runs/cut-position.ts";
@@ -57,7 +57,7 @@ test.each(borders)("rows that cross $name", ({ transfers, accounts }) => {
   const comparison = new Comparison({ storeSeed: seed, world, clock, steps }, harness);
   comparison.run();
 
-  expect(store.settings.level).toBe(levelLatest);
+  expect(store.settings.level).toBe(levelServed);
   expect(store.accounts.count).toBeGreaterThan(accounts);
   // Covered rows are found through runs on disk.
   expect(store.indexes.covered.transfers).toBeGreaterThan(transfers + 100);
