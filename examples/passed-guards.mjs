@@ -1,5 +1,5 @@
 // Lists the entries that passed a guard or an upTo which format level 7 would have applied to them. It books nothing.
-// Run it on a copy: opening a file raises its format level, and earlier releases then cannot open it.
+// Run it on a copy: opening a file raises it to format level 8, which releases before 0.6.0 cannot open.
 // Usage: node passed-guards.mjs FILE BOOK [NAME=SIDE…]
 // A file's default book is "main". For a cluster, restore a backup to a file, or give openBooks a client below.
 // sellers=credit says that the branches at and below "sellers" were meant to count credits as positive.
@@ -21,7 +21,7 @@ if (book === undefined || !existsSync(file) || sides.includes(undefined))
   stop(
     "Name an existing data file, a book and any sides, as in: node passed-guards.mjs shop.pacioli main sellers=credit",
   );
-const books = await openBooks(file, { book });
+const books = await openBooks(file, { book, levelMax: 8 });
 const chart =
   (await books.chart()) ?? stop(`The file has no book "${book}"; the default is "main".`);
 

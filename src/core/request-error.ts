@@ -29,7 +29,7 @@ export const ErrorCodes = {
   ERR_UNAUTHENTICATED: "ERR_UNAUTHENTICATED",
   /** The client's identity lacks a right. Other calls continue. */
   ERR_FORBIDDEN: "ERR_FORBIDDEN",
-  /** The ledger's format level has no books and no feed. Other calls continue. */
+  /** The servers need an upgrade, or are TigerBeetle's and so have no books and no feed. */
   ERR_FORMAT_LEVEL: "ERR_FORMAT_LEVEL",
   /** A cursor is from before a restore, or from another ledger. See `HistoryChanged`. */
   ERR_HISTORY_CHANGED: "ERR_HISTORY_CHANGED",

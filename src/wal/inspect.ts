@@ -223,6 +223,7 @@ export interface HeaderSummary {
   readonly view: number;
   readonly commit: number;
   readonly operation: number;
+  readonly level: number;
   readonly size: number;
   readonly checksum: string;
 }
@@ -453,6 +454,7 @@ function headerSummary(memory: Memory, faults: Uint8Array, slot: number): Header
     view: headerView(memory.words, at),
     commit: headerCommit(memory.words, at),
     operation: memory.bytes[slot * headerSize + prepareHeader.at.operation]!,
+    level: prepareLevel(memory.words, slot * headerWords),
     size: headerMessageSize(memory.words, at),
     checksum: u128Text(memory.words, at),
   };

@@ -14,7 +14,7 @@ export interface FileLevels {
   /** The level at the end of the log. */
   readonly level: number;
   readonly checkpointLevel: number;
-  /** The first `upgrade` op in the journal, if the checkpoint has a lower level than the log and the op is intact. */
+  /** The `upgrade` op that has set `level`, if the checkpoint has a lower one and the op is intact. */
   readonly raiseOp: number | null;
   /** Only releases that support this level open the file. */
   readonly levelNeeded: number;
@@ -33,8 +33,9 @@ export function fileLevels(superblock: SuperblockContent, journal: JournalSummar
   const { checkpointLevel, storageRoot } = superblock;
   const { level, checkpointOp, opHead, slots } = journal;
   const upgrades = slots.flatMap(({ header, prepare }) => {
-    const { op, operation } = prepare ?? header ?? { op: 0, operation: 0 };
-    return operation === Operation.upgrade && op > checkpointOp && op <= opHead ? [op] : [];
+    const found = prepare ?? header;
+    if (found?.operation !== Operation.upgrade || found.level !== level) return [];
+    return found.op > checkpointOp && found.op <= opHead ? [found.op] : [];
   });
   const pages = rootSettings(storageRoot)?.changedPagesMax ?? 0;
   return {
