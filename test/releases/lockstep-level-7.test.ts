@@ -100,9 +100,7 @@ test("level 7 keeps the properties that no log of CI reaches", () => {
     booksMax: 10_000,
     chartsBytesMax: 2 ** 26,
     groupsMax: 2 ** 20,
-    keepsReadQuestions: true,
     keepsLastCopies: true,
-    sharesPresence: true,
     countsStarts: false,
   });
 });

@@ -11,7 +11,7 @@ import { WaitingReads } from "./waiting-reads.ts";
 test("a primary holds a burst of large reads, and makes room for prepares once it follows", () => {
   const large = 3 * pipelinePrepareMax;
   const pool = new MessagePool(plainBuffer, { small: 1, large });
-  const state = { replicaCount: 3, isNormalPrimary: true, readsSkipLog: true };
+  const state = { replicaCount: 3, isNormalPrimary: true };
   const reads = new WaitingReads(
     { state, readIndex: { request: () => 1 } } as unknown as ConsensusParts,
     { pool, replyPool: pool, sessions: { clientsMax: 64 } } as unknown as ReplicaOptions,
