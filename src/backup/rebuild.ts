@@ -17,7 +17,7 @@ import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import type { Memory } from "../wal/headers.ts";
-import { isOriginal, writeHistory } from "../wal/history.ts";
+import { writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { Superblock } from "../wal/superblock.ts";
@@ -37,9 +37,6 @@ import { resizeDraft } from "./resize-draft.ts";
 import { Steps } from "./steps.ts";
 
 const { word } = superblockLayout;
-
-/** The first level at which a cluster of several can have a history. */
-const historyLevel = 2;
 
 export type VisitPrepare = (prepare: Memory, position: Position) => Promise<void>;
 
@@ -191,21 +188,10 @@ class Rebuilding {
     await this.rewrite(superblock, (words) => {
       words.set(base.state.words, word.checkpoint);
       u64WriteNumber(words, word.commitMax, base.op);
-      // Early 0.1.0 can open the file, unless a cluster needs a history to tell its files from earlier ones,
-      // or to end the old sessions: with a rewritten log, a retry would be answered for events that it never sent.
-      const history = historyOf(catalog.identity);
-      const keepsLevel =
-        layout.options.replicaCount === 1 ||
-        (this.isUnique && isOriginal(history) && plan.log === undefined);
-      const level = keepsLevel ? plan.level : Math.max(plan.level, historyLevel);
-      words[word.formatVersion] = formatLevel(level)!.fileVersion;
-      writeHistory(words, word.history, history);
+      words[word.formatVersion] = formatLevel(plan.level)!.fileVersion;
+      writeHistory(words, word.history, historyOf(catalog.identity));
     });
     return superblock;
-  }
-
-  private get isUnique(): boolean {
-    return this.options.isForAll === true || this.layout.options.replicaCount === 1;
   }
 
   private rewrite(superblock: Superblock, change: (words: Uint32Array) => void): Promise<void> {
@@ -237,12 +223,13 @@ class Rebuilding {
 
   /** With real syncs. The first one makes everything before it durable. */
   private async adopt(replica: number): Promise<void> {
+    const isUnique = this.options.isForAll === true || this.layout.options.replicaCount === 1;
     const copy = {
       io: this.draft.io,
       file: this.draft.file,
       release: ownRelease,
       endsSessions: true,
-      nonce: this.isUnique ? this.options.plan.catalog.folder.host.randomWords(4) : undefined,
+      nonce: isUnique ? this.options.plan.catalog.folder.host.randomWords(4) : undefined,
     };
     const log = await this.steps.wait<AdoptedLog | string>((done) =>
       adoptCopy({ ...copy, replica, fileId: this.draft.drawFileId() }, (error, adopted) =>

@@ -15,7 +15,6 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64WriteNumber } from "../core/u128.ts";
-import { historyFileVersion } from "../wal/history.ts";
 import { readLevelMax, superblockLayout, writeLevelMax } from "../wal/superblock-layout.ts";
 import type { Draft, Host } from "./host.ts";
 import { OfflineFile } from "./offline-file.ts";
@@ -69,7 +68,6 @@ async function complete(
     // The meaning of the stored value depends on the number of replicas.
     writeLevelMax(words, readLevelMax(words, 0));
     words[word.replicaCount] = replicaCount;
-    words[word.formatVersion] = Math.max(words[word.formatVersion]!, historyFileVersion);
     // The recorded end of the log would cut the pulses off.
     words[word.viewHeaderCount] = 0;
     u64WriteNumber(words, word.commitMax, end);

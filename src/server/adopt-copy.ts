@@ -13,14 +13,13 @@
  *
  * The files start a new history (wal/history.ts). Its id is random if one run creates them all. Otherwise it is a hash
  * of the log, so that separate runs agree on it. Their view jumps far ahead: an old primary's prepares then count as
- * outdated, and old clients accept their eviction. A cluster that early 0.1.0 can still run gets no history,
- * because that release would not show it in its pings.
+ * outdated, and old clients accept their eviction.
  *
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
 import { createHash } from "node:crypto";
 import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
-import { formatLevel, levelFirst, levelOfBooks } from "../core/format-level.ts";
+import { formatLevel, levelOfBooks } from "../core/format-level.ts";
 import {
   headerSize,
   headerWords,
@@ -34,7 +33,7 @@ import type { FileHandle, FileIo } from "../io/io.ts";
 import { editionMask } from "../protocol/feed.ts";
 import { DataFileLayout, headersPerSector } from "../wal/data-file.ts";
 import { copyHeader, headerView, writeReservedHeader } from "../wal/headers.ts";
-import { historyLayout, writeHistory } from "../wal/history.ts";
+import { historyFileVersion, historyLayout, writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { applyRecovery } from "../wal/journal-restore.ts";
@@ -233,20 +232,17 @@ class Adoption {
 
   private beginHistory(words: Uint32Array, end: number): void {
     const { nonce } = this.options;
-    const isFirstVersion = words[word.formatVersion] === levelFirst.fileVersion;
-    if (isFirstVersion && nonce === undefined) return;
+    words[word.formatVersion] = Math.max(words[word.formatVersion]!, historyFileVersion);
     const head = words.subarray(word.viewHeaders, word.viewHeaders + 4);
     const before = words.subarray(word.history, word.history + historyLayout.size / 4);
     const sessionsEndedOp = this.options.endsSessions ? end : this.superblock.sessionsEndedOp;
     const hash = createHash("sha256").update(before).update(head).update(`${sessionsEndedOp}`);
     const digest = hash.update(nonce ?? "").digest();
-    // Earlier levels have no feed, and their releases must derive the same id.
+    // Earlier levels have no feed, and so no edition that its cursors rely on.
     const kept = words[word.formatVersion]! >= levelOfBooks.fileVersion ? editionMask : 0;
     const high = ((before[1]! & kept) | (digest.readUInt32LE(4) & ~kept)) >>> 0;
     const id = [digest.readUInt32LE(0) || 1, high] as const;
-    if (!isFirstVersion || words[word.replicaCount] === 1) {
-      writeHistory(words, word.history, { id, sessionsEndedOp });
-    }
+    writeHistory(words, word.history, { id, sessionsEndedOp });
     // Different restores get views that are far apart too, so each evicts the other's clients.
     const view =
       words[word.view]! +

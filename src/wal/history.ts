@@ -1,9 +1,7 @@
 /**
  * A restore starts a new history: the same cluster, with other ops after the restore point. The superblock, pings and
- * backups all hold it in the layout below. A cluster that was never restored has zeros.
- *
- * Invariant: in a cluster of several, only a file of version 2 or later has a history. Early 0.1.0 keeps the
- * field but ignores it, so its pings would differ from those of its peers.
+ * backups all hold it in the layout below. A cluster that was never restored has zeros. So may one that a release before
+ * 0.7.0 has restored at level 1.
  */
 import { defineLayout } from "../core/layout.ts";
 import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
@@ -13,6 +11,7 @@ export const historyLayout = defineLayout("History", 16, [
   ["sessionsEndedOp", 8],
 ]);
 
+/** A restore gives its files at least this version. It shuts out early 0.1.0, which would ignore their history. */
 export const historyFileVersion = 2;
 
 export interface History {

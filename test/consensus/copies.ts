@@ -39,6 +39,7 @@ export function restore(
   fromBackup = false,
   madeAt = 0,
   nonce?: Uint32Array,
+  keepsHistory = false,
 ): AdoptedLog {
   const io = copyOf(source);
   let adopted: AdoptedLog | null = null;
@@ -53,6 +54,7 @@ export function restore(
       release: ownRelease,
       endsSessions: fromBackup,
       nonce,
+      keepsHistory,
     },
     (error, log) => {
       expect(error).toBe(null);

@@ -132,8 +132,11 @@ test.each([1, 3])("a log that is damaged ends before the damage, with %i", (repl
   expectServing(cluster, log.op);
 });
 
-/** A restore gives files of the first version no history and no new view. */
 const atFirstLevel = heldAt(1);
+
+/** Releases before 0.7.0 gave files of the first version no history and no new view. */
+const restoreWithoutHistory = (node: Node, source: MemoryFileIo): AdoptedLog =>
+  restore(node, source, false, 0, undefined, true);
 
 test("no view begins that is older than the checkpoint", () => {
   const cluster = new Cluster(3, atFirstLevel);
@@ -152,17 +155,18 @@ test("no view begins that is older than the checkpoint", () => {
     () => {},
   );
   node.io.run();
-  restore(node, node.io);
+  restoreWithoutHistory(node, node.io);
   const restored = openSuperblock(node.io);
   expect([restored.view, restored.logView]).toEqual([view, view]);
 });
 
 test.each([
-  [atFirstLevel, "now uses another data file"],
-  [{}, "has another history"],
+  [atFirstLevel, "now uses another data file", restoreWithoutHistory],
+  [atFirstLevel, "has another history", restore],
+  [{}, "has another history", restore],
 ])(
-  "a restored file among replicas of the old cluster is ignored, and its replica stops: %j",
-  (options, why) => {
+  "a restored file among replicas of the old cluster is ignored, and its replica stops: %j, %s",
+  (options, why, restoreFile) => {
     const cluster = new Cluster(3, options);
     cluster.askTimes(3);
     const lost = cluster.nodes[2]!;
@@ -179,7 +183,7 @@ test.each([
     cluster.askTimes(5);
     expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
     lost.stop();
-    restore(lost, backup);
+    restoreFile(lost, backup);
     lost.mayEnd = true;
     lost.start();
     const ignored = ({ notes }: Node): boolean => notes.some((note) => note.includes(why));

@@ -17,6 +17,6 @@ export function historyName(superblock: Superblock): readonly [number, number] |
   // Here the file is the whole ledger, so one that was formatted anew gets another name too.
   if (superblock.formatOptions.replicaCount === 1)
     return [(low ^ fileId[0]!) >>> 0, (high ^ fileId[1]!) >>> 0];
-  // A restore at level 1 leaves the id zero, and shows only in the view.
+  // A restore at level 1 by a release before 0.7.0 has left the id zero, and shows only in the view.
   return isOriginal(history) && superblock.view >= restoredViewMin ? null : history.id;
 }
