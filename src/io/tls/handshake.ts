@@ -7,9 +7,7 @@
  *
  * Invariant: `onEnd` is called once, with a connection only if the peer has a verified certificate or needs none.
  */
-import { isIP } from "node:net";
 import { peerServerName } from "../../wire/credentials.ts";
-import { provesName } from "../../wire/tls-parameters.ts";
 import { Errno } from "../io.ts";
 import type { Channel, CipherStream, StreamUser } from "./cipher-stream.ts";
 import { Connection } from "./connection.ts";
@@ -30,24 +28,20 @@ export interface HandshakeQueue {
 }
 
 export class Handshake implements StreamUser {
-  private channel: Channel;
+  /** Only replicas are dialled. For an accepted connection, the ClientHello decides. */
+  private channel: Channel = "replicas";
   private sweepsLeft: number;
   private refused = false;
   private over = false;
   private needsCertificate = true;
   private answered = false;
 
-  /**
-   * @param hostName - What a dialled server must prove. Null if the peer is a replica, or has dialled.
-   * @param onEnd - Gets the connection, or an errno. The latter may come from inside any call.
-   */
+  /** @param onEnd - Gets the connection, or an errno. The latter may come from inside any call. */
   constructor(
     private readonly queue: HandshakeQueue,
     readonly stream: CipherStream,
-    private readonly hostName: string | null,
     private readonly onEnd: (outcome: Connection | number) => void,
   ) {
-    this.channel = hostName === null ? "replicas" : "clients";
     this.sweepsLeft = Math.ceil(stream.shared.limits.handshakeMs / sweepMs);
     stream.user = this;
   }
@@ -139,7 +133,7 @@ export class Handshake implements StreamUser {
   }
 
   private start(): TlsSession | null {
-    const { stream, channel, hostName } = this;
+    const { stream, channel } = this;
     const context = this.queue.contexts[channel];
     if (context === null) {
       if (!stream.dialled) stream.sendRecord(alertRecord(Alert.unrecognizedName));
@@ -152,9 +146,7 @@ export class Handshake implements StreamUser {
       this.needsCertificate = context.verifiesClients;
       return stream.startSession(context, channel, null);
     }
-    // RFC 6066 allows only host names in the handshake.
-    const sent = hostName === null ? peerServerName : isIP(hostName) === 0 ? hostName : "";
-    const session = stream.startSession(context, channel, sent);
+    const session = stream.startSession(context, channel, peerServerName);
     session.decrypt(noBytes, 0, 0, noBytes, 0, 0); // Writes the ClientHello.
     return session;
   }
@@ -194,12 +186,11 @@ export class Handshake implements StreamUser {
   }
 
   private finish(session: TlsSession): void {
-    const { stream, hostName, channel } = this;
+    const { stream, channel } = this;
     const certificate = session.peerCertificate();
-    const missing = certificate === null && this.needsCertificate;
-    if (missing || (hostName !== null && !provesName(certificate!, hostName))) {
+    if (certificate === null && this.needsCertificate) {
       session.free(); // What it has not sent yet includes this side's certificate.
-      this.fail(missing ? Reason.noCertificate : Reason.wrongName);
+      this.fail(Reason.noCertificate);
       return;
     }
     this.leave();

@@ -18,7 +18,6 @@ function nodeTls(): typeof Tls {
   return process.getBuiltinModule("node:tls");
 }
 
-/** A client whose credentials have no CA trusts the authorities that Node.js trusts. */
 export function nodeEngine(): TlsEngine {
   return {
     name: `OpenSSL ${process.versions.openssl} through node:tls`,
@@ -149,7 +148,7 @@ class Session implements TlsSession {
       secureContext,
       servername,
       rejectUnauthorized: true,
-      checkServerIdentity: () => undefined, // handshake.ts checks the name for both engines.
+      checkServerIdentity: () => undefined, // The access gate checks a replica's name for both engines.
     });
     return socket.once("secureConnect", () => this.establish(true));
   }

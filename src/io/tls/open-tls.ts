@@ -1,19 +1,14 @@
-/** Puts TLS over the sockets of a backend, for a server or for a client. See docs/internals/tls.md. */
+/** Puts TLS over a server's sockets. Clients use `node:tls` directly. See docs/internals/tls.md. */
 import { assert } from "../../core/assert.ts";
 import type { Credentials } from "../../wire/credentials.ts";
-import type { Io, SocketIo } from "../io.ts";
+import type { Io } from "../io.ts";
 import { Shared } from "./cipher-stream.ts";
 import type { TlsContext, TlsEngine } from "./engine.ts";
 import type { Contexts } from "./handshake.ts";
 import { type TlsLimits, tlsLimits } from "./limits.ts";
 import { nativeEngine } from "./native-engine.ts";
 import { nodeEngine } from "./node-engine.ts";
-import type {
-  HandshakeFailure,
-  SecureServerOptions,
-  SecureSockets,
-  ServerCredentials,
-} from "./secure-sockets.ts";
+import type { SecureServerOptions, SecureSockets, ServerCredentials } from "./secure-sockets.ts";
 import { TlsSockets } from "./tls-sockets.ts";
 
 /** For tests. */
@@ -57,7 +52,7 @@ class ServerSockets extends TlsSockets implements SecureSockets {
     private readonly engine: TlsEngine,
     { plain, credentials }: SecureServerOptions,
   ) {
-    super(shared, { plain, hostNameOf: () => null }, serverContexts(engine, credentials));
+    super(shared, plain, serverContexts(engine, credentials));
     this.note = engine.name;
   }
 
@@ -87,31 +82,4 @@ function contextOf(
   } catch (error) {
     throw new TlsCredentialsError(channel, error);
   }
-}
-
-export interface SecureClientOptions {
-  /** Without a CA, the authorities that Node.js trusts are used. */
-  readonly credentials: Credentials;
-  /** The host name or IP address that the server at this numeric address must prove. */
-  readonly hostNameOf: (host: string, port: number) => string;
-  /** Called before the operation ends with `Errno.protocol`. */
-  readonly onFailure: (failure: HandshakeFailure) => void;
-}
-
-/** Sockets that only connect. @throws {TlsCredentialsError} */
-export function secureClientSockets(
-  io: Io,
-  { credentials, hostNameOf, onFailure }: SecureClientOptions,
-  tuning: TlsTuning = {},
-): SocketIo {
-  // Only `node:tls` knows the default authorities.
-  const preferred = credentials.ca === undefined ? null : (tuning.engine ?? nativeEngine());
-  const clients = contextOf(preferred ?? nodeEngine(), "clients", credentials, true);
-  const shared = new Shared(io.sockets, io.timers, { ...tlsLimits, ...tuning }, onFailure);
-  // A certificate lists a link-local address without its interface.
-  const role = {
-    plain: null,
-    hostNameOf: (host: string, port: number) => hostNameOf(host, port).replace(/%.*/, ""),
-  };
-  return new TlsSockets(shared, role, { clients, replicas: null });
 }

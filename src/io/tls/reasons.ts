@@ -9,7 +9,6 @@ export const Reason = {
   crowded: "too many handshakes were under way",
   noReplicas: "this server has no credentials for connections between replicas",
   noCertificate: "it sent no certificate",
-  wrongName: "its certificate is for another name",
   flood: "it sent too many key updates or empty records",
 } as const;
 

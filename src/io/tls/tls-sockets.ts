@@ -27,12 +27,6 @@ interface Dial {
   canceled: boolean;
 }
 
-export interface Role {
-  readonly plain: SecureServerOptions["plain"];
-  /** The name that the server at a dialled address must prove. Null if it is a replica. */
-  hostNameOf(host: string, port: number): string | null;
-}
-
 type OnEnd = (outcome: OpenSocket | number) => void;
 
 export class TlsSockets implements SocketIo, ListenerOwner {
@@ -46,7 +40,7 @@ export class TlsSockets implements SocketIo, ListenerOwner {
 
   constructor(
     private readonly shared: Shared,
-    private readonly role: Role,
+    private readonly plain: SecureServerOptions["plain"],
     contexts: Contexts,
   ) {
     this.handshakes = new Handshakes(shared, contexts);
@@ -55,7 +49,7 @@ export class TlsSockets implements SocketIo, ListenerOwner {
   /** The first listener also takes the plain address. @throws {Error} with `plain: true` if it concerns that one. */
   listen(host: string, port: number): { readonly listener: SocketHandle; readonly port: number } {
     const { sockets } = this.shared;
-    const plain = this.listeners.size === 0 ? this.role.plain : null;
+    const plain = this.listeners.size === 0 ? this.plain : null;
     const secure = sockets.listen(host, port);
     let other: typeof secure | null;
     try {
@@ -97,8 +91,7 @@ export class TlsSockets implements SocketIo, ListenerOwner {
         end(completion, result);
         return;
       }
-      const hostName = this.role.hostNameOf(host, port);
-      dial.handshake = this.handshake(result, formatAddress(host, port), true, hostName, onEnd);
+      dial.handshake = this.handshake(result, formatAddress(host, port), true, onEnd);
       if (dial.handshake === null) onEnd(noMemory);
       else if (dial.canceled) dial.handshake.abandon(Errno.canceled);
     });
@@ -177,7 +170,7 @@ export class TlsSockets implements SocketIo, ListenerOwner {
 
   secure(socket: SocketHandle, onEnd: OnEnd): Handshake | null {
     const address = this.shared.sockets.peerAddress?.(socket) ?? "";
-    return this.handshake(socket, address, false, null, onEnd);
+    return this.handshake(socket, address, false, onEnd);
   }
 
   shed(): boolean {
@@ -194,7 +187,6 @@ export class TlsSockets implements SocketIo, ListenerOwner {
     socket: SocketHandle,
     address: string,
     dialled: boolean,
-    hostName: string | null,
     onEnd: OnEnd,
   ): Handshake | null {
     const stream = CipherStream.create(this.shared, socket, address, dialled);
@@ -203,7 +195,7 @@ export class TlsSockets implements SocketIo, ListenerOwner {
       return null;
     }
     this.keepSweeping();
-    const handshake = new Handshake(this.handshakes, stream, hostName, onEnd);
+    const handshake = new Handshake(this.handshakes, stream, onEnd);
     this.handshakes.add(handshake);
     return handshake;
   }

@@ -8,10 +8,9 @@ import { X509CertificateGenerator } from "@peculiar/x509";
 import { describe, expect, test } from "vitest";
 import { openTlsSocket, tlsClientOf } from "../../../src/client/tls-socket.ts";
 import { Errno } from "../../../src/io/io.ts";
-import { secureClientSockets } from "../../../src/io/tls/open-tls.ts";
-import { type Credentials, peerServerName } from "../../../src/wire/credentials.ts";
+import { peerServerName } from "../../../src/wire/credentials.ts";
 import { type Issued, makeAuthority } from "../../support/certificates.ts";
-import { type Drive, fillPattern, matches, withDrive } from "../drive.ts";
+import { fillPattern, matches } from "../drive.ts";
 import { clientHello } from "./raw-client.ts";
 import {
   alice,
@@ -19,7 +18,6 @@ import {
   credentials,
   ending,
   host,
-  ioWith,
   replicasCa,
   type Stack,
   stacks,
@@ -103,23 +101,6 @@ async function selfSigned(name: string, modulusLength = 0): Promise<Issued> {
 const edwards = await selfSigned("Ed25519");
 const longRsa = await selfSigned("RSASSA-PKCS1-v1_5", 2048);
 const shortRsa = await selfSigned("RSASSA-PKCS1-v1_5", 1024);
-
-/** Runs a client whose failures are collected. */
-function withClient(
-  { backend, engine }: Stack,
-  given: Credentials,
-  hostName: string,
-  body: (drive: Drive, reasons: string[]) => Promise<void>,
-): Promise<void> {
-  const reasons: string[] = [];
-  const options = {
-    credentials: given,
-    hostNameOf: () => hostName,
-    onFailure: ({ reason }: { reason: string }) => void reasons.push(reason),
-  };
-  const make = () => ioWith(backend, (io) => secureClientSockets(io, options, { engine }));
-  return withDrive(make, (drive) => body(drive, reasons));
-}
 
 /** Two backends in one process must not both wait in a ring. */
 const beside = (stack: Stack): Stack => ({ ...stack, backend: "portable" });
@@ -376,43 +357,61 @@ describe.each(stacks)("$name", (stack) => {
     other.close();
   });
 
-  test.each([
-    ["localhost", true],
-    ["127.0.0.1", true],
-    ["::1%lo", true],
-    ["127.0.0.2", false],
-    ["ledger.example", false],
-    ["replica", false],
-  ])("a client that expects %s connects: %s", (hostName, accepted) =>
-    withServer(beside(stack), (server) =>
-      withClient(beside(stack), alice, hostName, async (drive, reasons) => {
-        server.open();
-        const result = await drive.connect(server.port);
-        expect(reasons).toEqual(accepted ? [] : ["its certificate is for another name"]);
-        if (accepted) expect(server.sockets.peerOf(await server.accept()).channel).toBe("clients");
-        else expect(result).toBe(Errno.protocol);
-      }),
-    ),
+  // Only the addon's engine sends an alert for a bad certificate.
+  test.each(stacks.filter(({ native }) => native))(
+    "a replica learns from its first receive why $name has refused it",
+    async (alerting) => {
+      const replicas = { ...(await stranger.replica(1)), ca: replicasCa.ca };
+      await withServer(beside(alerting), (server) =>
+        withServer(
+          beside(stack),
+          async (dialler) => {
+            const { drive } = dialler;
+            server.open();
+            const socket = await drive.connect(server.port);
+            const buffer = drive.io.files.allocate(4096);
+            expect(await drive.receive(socket, buffer, 0, 10)).toBe(Errno.protocol);
+            expect(await drive.send(socket, buffer, 0, 10)).toBe(Errno.protocol);
+            expect(await dialler.reasons(1)).toEqual([
+              "it does not trust the CA of our certificate",
+            ]);
+          },
+          { credentials: { ...credentials, replicas } },
+        ),
+      );
+    },
   );
+});
 
-  test("a client without a CA does not trust a private one", () =>
-    withServer(beside(stack), (server) =>
-      withClient(beside(stack), {}, host, async (drive, reasons) => {
-        server.open();
-        expect(await drive.connect(server.port)).toBe(Errno.protocol);
-        expect(reasons).toEqual([untrusted]);
-      }),
-    ));
+/** Returns "verified", or the code with which our client refuses the server. */
+async function verdictOn(settings: Parameters<typeof tlsClientOf>[0]): Promise<string> {
+  const server = tls.createServer(await clientsCa.replica(0), (socket) =>
+    socket.on("error", () => {}),
+  );
+  await once(server.listen(0, host), "listening");
+  const { port } = server.address() as net.AddressInfo;
+  const socket = openTlsSocket(host, port, tlsClientOf(settings), 600_000, () => {});
+  const verdict = await once(socket, "secureConnect").then(
+    () => "verified",
+    ({ code }: { code: string }) => code,
+  );
+  socket.destroy();
+  server.close();
+  return verdict;
+}
 
-  test("a client learns from its first receive why it was refused", () =>
-    withServer(beside(stack), (server) =>
-      withClient(beside(stack), { ca: alice.ca }, host, async (drive, reasons) => {
-        server.open();
-        const socket = await drive.connect(server.port);
-        const buffer = drive.io.files.allocate(4096);
-        expect(await drive.receive(socket, buffer, 0, 10)).toBe(Errno.protocol);
-        expect(await drive.send(socket, buffer, 0, 10)).toBe(Errno.protocol);
-        expect(reasons).toEqual(["it requires a certificate"]);
-      }),
-    ));
+test.each([
+  ["localhost", true],
+  ["127.0.0.1", true],
+  ["::1%lo", true],
+  ["127.0.0.2", false],
+  ["ledger.example", false],
+  ["replica", false],
+])("our client that expects %s connects: %s", async (servername, accepted) => {
+  const verdict = accepted ? "verified" : "ERR_TLS_CERT_ALTNAME_INVALID";
+  expect(await verdictOn({ ...alice, servername })).toBe(verdict);
+});
+
+test("our client without a CA does not trust a private one", async () => {
+  expect(await verdictOn({})).toBe("UNABLE_TO_VERIFY_LEAF_SIGNATURE");
 });
