@@ -312,11 +312,6 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner, LinkOwner {
     return this.connections.length - this.freeConnections.length;
   }
 
-  /** Closes a connection at the replica's request. */
-  closeConnection(connection: Connection): void {
-    connection.close(CloseCause.requested);
-  }
-
   /**
    * Stops listening and closes all connections. Calls `onClosed` when none of their operations is in flight. It does
    * not wait for a dial in progress: the dialer cancels it, and closes the socket if it connected anyway.

@@ -13,7 +13,7 @@ import { prepareLevel } from "../wire/upgrade.ts";
 import { checkReply } from "./client-replies.ts";
 import {
   checkFormatOptions,
-  DataFileLayout,
+  type DataFileLayout,
   type FormatOptions,
   prepareSlotSize,
   sectorCeil,
@@ -535,14 +535,4 @@ function readReply(
 function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   for (let at = from; at < to; at += 1) if (bytes[at] !== 0) return false;
   return true;
-}
-
-/** Everything but the grid, which the storage layer verifies. */
-export function verifyDataFile(reader: FileReader): readonly Damage[] {
-  const superblock = inspectSuperblock(reader);
-  if (superblock.error !== null || superblock.current === null) return superblock.damaged;
-  const layout = new DataFileLayout(superblock.current.format);
-  const journal = inspectJournal(reader, layout, superblock.current);
-  const replies = inspectReplies(reader, layout);
-  return [...superblock.damaged, ...journal.damaged, ...replies.damaged];
 }

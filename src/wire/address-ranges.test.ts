@@ -1,6 +1,6 @@
 // @module-tag quick
 import { expect, test } from "vitest";
-import { isLocalHost, isLoopback, isPrivate } from "./address-ranges.ts";
+import { isLoopback, isPrivate } from "./address-ranges.ts";
 
 test.each([
   ["127.0.0.1", true, true],
@@ -21,10 +21,4 @@ test.each([
   ["localhost", false, false],
 ])("%s: loopback %s, private %s", (host, loopback, closed) => {
   expect([isLoopback(host), isPrivate(host)]).toEqual([loopback, closed]);
-});
-
-test("The only name that counts as local is localhost.", () => {
-  const local = ["localhost", "LocalHost", "127.0.0.2", "::1"];
-  const others = ["localhost.example", "127.0.0.1.example", "ledger", "0.0.0.0", "10.0.0.1", ""];
-  expect([...local, ...others].filter(isLocalHost)).toEqual(local);
 });

@@ -16,11 +16,6 @@ export function isLoopback(host: string): boolean {
   return isInAny(host, ["127.0.0.0/8", "::1/128"]);
 }
 
-/** Like `isLoopback`, for a host that may be a name. Other names are not looked up, because their meaning can change. */
-export function isLocalHost(host: string): boolean {
-  return host.toLowerCase() === "localhost" || isLoopback(host);
-}
-
 /** Loopback, RFC 1918, the shared range of RFC 6598 that overlay networks use, unique local and link-local. */
 export function isPrivate(host: string): boolean {
   const ipv4 = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16"];

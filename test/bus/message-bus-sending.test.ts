@@ -121,7 +121,7 @@ describe("sending", () => {
       const results: boolean[] = [];
       harness.answer = false;
       harness.onDelivered = (message, connection) => {
-        harness.bus.closeConnection(connection);
+        connection.close(CloseCause.requested);
         results.push(harness.bus.sendOn(connection, message));
         results.push(harness.bus.sendToClient(u128(7n), 0, message));
       };
@@ -191,7 +191,7 @@ describe("sending", () => {
     const connections: Connection[] = [];
     harness.feed(waiting, Buffer.concat([ping(7n).bytes, ping(7n, 2).bytes]));
     harness.until(() => harness.pool.waiters(false) === 1, "waits");
-    harness.bus.closeConnection(connections[0]!);
+    connections[0]!.close(CloseCause.requested);
     gone();
     expect(harness.pool.waiters(false)).toBe(0);
     harness.releaseKept();

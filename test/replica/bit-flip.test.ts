@@ -15,12 +15,13 @@ import { blockName } from "../../src/storage/format.ts";
 import type { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { Scrubber } from "../../src/storage/scrubber.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { inspectSuperblock, verifyDataFile } from "../../src/wal/inspect.ts";
+import { inspectSuperblock } from "../../src/wal/inspect.ts";
 import { encodeArray, idCodec } from "../reference/codec.ts";
 import { encodeRequest, executeRequest, Operation } from "../reference/operations.ts";
 import { ReusedMemory, ReusingIo } from "../support/reused-memory.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import type { MemoryFileIo } from "../wal/memory-file-io.ts";
+import { verifyDataFile } from "../wal/verify-file.ts";
 import { CrashRun } from "./crash-run.ts";
 import {
   blockKindNames,

@@ -1,9 +1,7 @@
 /** Entries of sorted runs for tests: drawn in shapes that occur and in hostile ones; as bigints. */
 import { Prng } from "../../src/core/prng.ts";
-import {
-  nativeRunKernels,
-  portableRunKernels,
-} from "../../src/native/kernels/sorted-runs/kernels.ts";
+import { loadAddon } from "../../src/native/addon.ts";
+import { portableRunKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
 import { entryKeyAt, type RunKernels } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { casesWith, has } from "./systems.ts";
 
@@ -14,7 +12,7 @@ function required(kernels: RunKernels | null): RunKernels {
 
 export const portable = portableRunKernels;
 /** Where the addon may be missing, the twins stand in for it. A test that compares the two needs "addon". */
-export const native = has.addon ? required(nativeRunKernels()) : portable;
+export const native = has.addon ? required(loadAddon()) : portable;
 
 /** Both implementations, for describe.each. */
 export const implementations: readonly (readonly [string, RunKernels])[] = [

@@ -8,10 +8,10 @@ import {
   inspectJournal,
   inspectReplies,
   inspectSuperblock,
-  verifyDataFile,
 } from "../../src/wal/inspect.ts";
 import { failOnFatal, file, formatted, Model, makeReply, smallFormat } from "./harness.ts";
 import { type MemoryFileIo, memoryBuffer } from "./memory-file-io.ts";
+import { verifyDataFile } from "./verify-file.ts";
 
 const layout = new DataFileLayout(smallFormat);
 

@@ -23,11 +23,6 @@ export const portableRunKernels: RunKernels = {
   passRows: passRowsPortable,
 };
 
-/** The addon's kernels, or null without the addon. */
-export function nativeRunKernels(): RunKernels | null {
-  return loadAddon();
-}
-
 /** The kernels to use. */
 export function runKernels(): RunKernels {
   return loadAddon() ?? portableRunKernels;
