@@ -4,10 +4,13 @@ import { allocateMemory } from "../../src/client/fields.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
+import { writeHistory } from "../../src/wal/history.ts";
+import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { rejectionsMark } from "../../src/wire/access-messages.ts";
 import { writePingClient } from "../../src/wire/build.ts";
 import { historyNameIn } from "../../src/wire/history-notice.ts";
 import { tinyFormat } from "../replica/harness.ts";
+import { openSuperblock } from "../wal/harness.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
 import { copyOf, newClient, restore } from "./copies.ts";
 import { reach } from "./schedules.ts";
@@ -80,11 +83,31 @@ test("a single server that is formatted anew has another name", () => {
   expect([undefined, name]).not.toContain(nameOf(cluster));
 });
 
-test("a cluster that was restored at level 1 does not take the name of the original", () => {
+/** The copy is of a file that has never run, so its log was not raised. */
+function restoredAtFirstLevel(): Cluster {
   const cluster = new Cluster(3, { stopped: true });
   const copy = copyOf(cluster.nodes[0]!.io);
   for (const node of cluster.nodes) restore(node, copy, true, 0, Uint32Array.of(1));
+  return cluster;
+}
+
+test("a cluster that was restored at level 1 has a name of its own", () => {
+  const cluster = restoredAtFirstLevel();
   for (const node of cluster.nodes) node.start();
+  expect([undefined, nameOf(new Cluster(3))]).not.toContain(nameOf(cluster));
+});
+
+test("a cluster that an earlier release restored without a history does not take the name of the original", () => {
+  const cluster = restoredAtFirstLevel();
+  const { history } = superblockLayout.word;
+  for (const node of cluster.nodes) {
+    openSuperblock(node.io).rewrite(
+      (words) => writeHistory(words, history, { id: [0, 0], sessionsEndedOp: 0 }),
+      () => {},
+    );
+    node.io.run();
+    node.start();
+  }
   expect(nameOf(cluster)).toBeUndefined();
 });
 

@@ -82,11 +82,11 @@ test.each(firstInCi(1, [1, 2]))(
     expect(await pay(1)).toBe(101n);
 
     if (replicaCount > 1) {
-      // Files of two runs refuse each other although neither has met a peer: by their ids, or by their history.
+      // Files of two runs refuse each other although neither has met a peer.
       const [a, b] = [await restore([backup], 2, before), await restore([backup], 2, before)];
       await run([a.files[0]!, b.files[1]!]);
       await until(
-        () => servers.every(({ log }) => log.includes("another data file")),
+        () => servers.every(({ log }) => log.includes("another history")),
         () => servers[0]!.log,
       );
       const raised = [...(await restore([backup], 2)).files, ...(await restore([backup], 2)).files];

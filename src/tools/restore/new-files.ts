@@ -6,8 +6,7 @@
  * Invariants:
  * - No file gets its name before all are complete, durable and verified (check-draft.ts). None replaces a file. A
  *   failure leaves nothing behind.
- * - Files that are created together know each other's ids from the start, so they reject every other file, even at a
- *   format level without histories.
+ * - Files that are created together know each other's ids from the start, so they reject every other file.
  */
 
 import {
