@@ -130,9 +130,10 @@ test("verdicts and refusals keep their numbers", () => {
 test.each([
   [3, "01000000 51000000 63000000"],
   [1, "01000000 50000000 61000000"],
-])("in a cluster of %i, a file names its history from version 8 on", (replicaCount, bytes) => {
-  expect(historyName(restoredFile(replicaCount, 7).superblock)).toBeNull();
+])("in a cluster of %i, a file names its history, also before a raise", (replicaCount, bytes) => {
+  const name = historyName(restoredFile(replicaCount).superblock)!;
+  expect(historyName(restoredFile(replicaCount, 7).superblock)).toEqual(name);
   const notice = frameOf(256);
-  turnIntoHistoryNotice(notice, historyName(restoredFile(replicaCount).superblock)!);
+  turnIntoHistoryNotice(notice, name);
   expect(hex(notice.bytes.subarray(140, 152))).toBe(bytes);
 });
