@@ -165,7 +165,7 @@ test("next month's rent is booked with a notice, unless --refuse-similar stops i
   });
 });
 
-test("define and update name a limit that binds nothing, and a dry run the guards that need a side", async () => {
+test("define names a limit that binds nothing, and a dry run the guards that need a side", async () => {
   const book = "--book=traps";
   const define = (accounts: object, ...more: string[]) =>
     command("define", saved("traps.json", JSON.stringify({ ...chart, accounts })), book, ...more);
@@ -177,10 +177,12 @@ test("define and update name a limit that binds nothing, and a dry run the guard
   };
   const limited = { "cards:acme": { type: "asset", max: "9" } };
   expect(await define(limited, "--dry-run")).toMatchObject(bindsNothing);
-  for (const more of [["--dry-run"], []])
-    expect(await command("update", "cards:acme", "--max=9", book, ...more)).toMatchObject(
-      bindsNothing,
-    );
+  await printed("update", "cards:acme", "--max=9", "--exact", book);
+  expect(await define({}, "--dry-run")).toMatchObject({
+    code: 0,
+    error: expect.stringContaining("cards:acme has accounts below it that are outside its max"),
+  });
+  await printed("update", "cards:acme", "--max=9", book);
   expect(await define({ "sellers:*:owes": { type: "asset" } }, "--dry-run")).toMatchObject({
     code: 0,
     error: expect.stringMatching(/^pacioli: sellers and sellers:\* would allow .* add side/),

@@ -242,10 +242,10 @@ test("the gateway warns of traps, and a dry run names the branches that need a s
     accounts: { "income:due": { type: "asset" } },
   });
   expect(dryRun.body).toMatchObject({ needSide: ["income"] });
-  await api.send("PATCH", `${book}/accounts/${ada}`, { max: "5" });
-  await api.put(`${book}/entries/k`, { lines: [line("bank", `${ada}:cash`, 100)] });
+  await api.put(`${book}/chart`, { accounts: { "wallets:eve": { type: "liability", max: "5" } } });
+  await api.put(`${book}/entries/k`, { lines: [line("bank", "wallets:eve:cash", 100)] });
   await eventually(() =>
-    warn.mock.calls.some(([text]) => `${text}`.includes(`max of ${ada} binds nothing`)),
+    warn.mock.calls.some(([text]) => `${text}`.includes("max of wallets:eve binds nothing")),
   );
 });
 

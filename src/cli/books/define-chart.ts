@@ -61,7 +61,7 @@ export async function defineChart(
   if (merged.needSide !== undefined) warn({ text: needSideText(merged.needSide) });
   for (const { account, fields } of merged.missBelow ?? [])
     warn({
-      text: `${account} has accounts below it that its ${fields.join(" and ")} do not cover; to cover them, set the same again with 'pacioli books update'`,
+      text: `${account} has accounts below it that are outside its ${fields.join(" and ")}; to cover them, set the same again with 'pacioli books update'`,
     });
   const titled = merged.newerRevision === undefined ? await setTitles(books, titles, dryRun) : [];
   const defined = { ...merged, changes: [...merged.changes, ...titled] };
