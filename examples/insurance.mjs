@@ -3,7 +3,7 @@
 import { openBooks, Refused, split } from "pacioli/books";
 import { formatAmount, parseAmount } from "pacioli/client";
 
-const books = await openBooks(process.argv[2] ?? ":memory:", { book: "insurer", strict: true });
+const books = await openBooks(process.argv[2] ?? ":memory:", { book: "insurer" });
 await books.define({
   zone: "Europe/Zurich",
   currencies: { CHF: 2, FUND: 4 },

@@ -114,7 +114,7 @@ export class Shop {
     );
   }
 
-  private described(lines: NewEntry["lines"]): NewEntry {
+  private described(lines: NonNullable<NewEntry["lines"]>): NewEntry {
     this.serial += 1;
     return {
       memo: `Purchase ${this.serial}`,

@@ -36,5 +36,5 @@ export async function patiently(work) {
   }
 }
 
-export const books = await patiently(() => openBooks(client, { book: "billing", strict: true }));
+export const books = await patiently(() => openBooks(client, { book: "billing" }));
 await patiently(() => books.define(chart));

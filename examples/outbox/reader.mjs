@@ -48,7 +48,7 @@ async function moveCursor(from, to) {
 // The lock waits for a commit that a killed reader may have left on its way.
 let { cursor } = (await db.query("select cursor from feed for update")).rows[0];
 let events = [];
-for await (const event of books.events({ after: cursor ?? undefined, balances: true })) {
+for await (const event of books.events({ after: cursor, balances: true })) {
   if (event.type !== "entry") continue;
   events.push(event);
   if (event.listContinues) continue;

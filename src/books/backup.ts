@@ -1,5 +1,7 @@
 /** `books.backup()`: the backup of the embedded ledger below the book, with its result as plain data. */
+import { isObject } from "../protocol/books/chart.ts";
 import { momentText } from "../protocol/books/texts.ts";
+import { checkOptions } from "./input.ts";
 import type { CallLimits } from "./transport/call-limits.ts";
 import type { Books } from "./types.ts";
 
@@ -24,6 +26,7 @@ export async function backUp(
       "books on a server cannot be backed up through a client; run 'pacioli backup --addresses=ADDRESSES DIR'",
     );
   }
+  if (isObject(options)) checkOptions("the options", options, ["keep"]);
   const stop = new AbortController();
   try {
     const { timestamp, writtenBytes } = await limits.race(

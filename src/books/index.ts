@@ -8,12 +8,11 @@ import type { LedgerOptions } from "../embedded/ledger.ts";
 import { shareLedger } from "../embedded/open-ledger.ts";
 import { ledgerOptionNames } from "../embedded/option-names.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import { type Decisions, ofOpening, requireExplicit } from "./ambiguous.ts";
 import { bookOf, openBook } from "./book.ts";
 import type { ChartNames } from "./charts/chart-names.ts";
 import { checkFields, copyOf, flagOf } from "./input.ts";
+import { requireValues, type Strictness } from "./missing.ts";
 import type { Books, BooksOptions, Nullable, NullableChart } from "./types.ts";
-import { Strictness } from "./warnings.ts";
 
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
 export type { AccountType } from "../protocol/books/account-types.ts";
@@ -44,14 +43,11 @@ export interface OpenBooksOptions<
   /** It is given to `define`, and its names and currencies become the types of the books. */
   chart?: NullableChart<Pattern, Code> | undefined;
   /**
-   * Refuses an ambiguous call, such as one with `lines: null`, as `malformed`. The retry of a booked entry is still
-   * answered. Default: such a call works, and the first of each kind emits a process warning.
+   * By default, a `null` that would widen a call, such as `hold: null`, is refused as `malformed`. With `false`, it leaves
+   * its field unset. That never applies to `lines`, `book`, or a filter's `account`, `under` and `match`.
    */
   strict?: boolean | undefined;
 }
-
-// A new option does not compile until its `null` is decided.
-ofOpening satisfies Decisions<OpenBooksOptions>;
 
 /**
  * Opens a book of a ledger. A new book needs a `chart`, or begins with `define`. Books of the same file share one ledger.
@@ -67,11 +63,12 @@ export async function openBooks<
 ): Promise<Books<ChartNames<Pattern, Code>>> {
   const fields = ["book", "by", "chart", "strict"];
   checkFields("the options", options, [...fields, ...ledgerOptionNames]);
-  const { book, by, chart, strict, ...ofLedger } = copyOf(options, fields) as OpenBooksOptions;
-  const strictness = flagOf("strict", strict) ? Strictness.strict : Strictness.warning;
-  requireExplicit(strictness, "openBooks", options);
+  const given = copyOf(options, fields) as OpenBooksOptions;
+  const { book = "main", by, chart, strict, ...ofLedger } = given;
+  const strictness = flagOf("strict", strict ?? true) ? "strict" : "lenient";
+  requireValues(strictness, "openBooks", options);
   // Before a file is created.
-  requireExplicit(strictness, "a chart", chart);
+  requireValues(strictness, "a chart", chart);
   const books = await openAt(where, bookOf({ book, by }), strictness, ofLedger);
   try {
     if (chart !== undefined) await books.define(chart);

@@ -41,6 +41,12 @@ export function checkFields(what: string, value: unknown, fields: readonly strin
   refuseFault(fieldsFault(what, value, fields));
 }
 
+/** For the last argument of a call. It has lost `signal` and `timeoutMs` by now, but a refusal must know them. */
+export function checkOptions(what: string, value: unknown, fields: readonly string[]): void {
+  if (fieldsFault(what, value, fields) !== null)
+    checkFields(what, value, [...fields, "signal", "timeoutMs"]);
+}
+
 /** `T` after `unsetNulls`. */
 export type WithoutNull<T> = { [Field in keyof T]: Exclude<T[Field], null> };
 

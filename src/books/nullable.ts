@@ -7,15 +7,24 @@
 import type { NewSettings } from "../protocol/books/chart.ts";
 import type { Expectation, Names, NewEntry, NewLine } from "../protocol/books/values.ts";
 
-/** `T`, in which each optional field may also be `null`. */
+/**
+ * `T`, in which each optional field may also be `null`, unless its absence means "all". A `null` that would widen a call
+ * needs `strict: false`.
+ */
 export type Nullable<T> = {
-  [Field in keyof T]: T[Field] | (undefined extends T[Field] ? null : never);
+  [Field in keyof T]:
+    | T[Field]
+    | (Field extends "book" | "account" | "under" | "match"
+        ? never
+        : undefined extends T[Field]
+          ? null
+          : never);
 };
 
 /** A `NewEntry` in which `null` leaves a field or tag unset. Only in `data` is it a value. */
 export interface NullableEntry<N extends Names = Names>
   extends Nullable<Omit<NewEntry<N>, "lines" | "expect" | "hold" | "tags">> {
-  lines?: readonly Nullable<NewLine<N>>[] | null | undefined;
+  lines?: readonly Nullable<NewLine<N>>[];
   expect?: readonly Nullable<Expectation<N>>[] | null | undefined;
   hold?: Nullable<NewEntry["hold"]> | null | undefined;
   tags?: Record<string, string | null> | null | undefined;

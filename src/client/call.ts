@@ -9,7 +9,7 @@ import type { BatchCall } from "./batch.ts";
 import { Deadline } from "./deadline.ts";
 import { type Memory, shown } from "./fields.ts";
 import type { Request } from "./forms.ts";
-import { warnOfUnknown } from "./options.ts";
+import { refuseUnknown } from "./options.ts";
 import type { Queue } from "./queue.ts";
 import type { Ticket } from "./source.ts";
 
@@ -68,7 +68,7 @@ export function checkCallback(value: unknown, name: string): void {
  * @throws {RequestError} `ERR_ABORTED` when the signal is already aborted.
  */
 export function checkOptions(options: CallOptions | undefined, timeoutMs: number): Limits {
-  if (options !== undefined && options !== null) warnOfUnknown("a call", options, optionNames);
+  if (options !== undefined && options !== null) refuseUnknown("a call", options, optionNames);
   const signal = options?.signal ?? null;
   if (signal !== null && typeof signal.addEventListener !== "function") {
     throw new TypeError(`signal must be an AbortSignal, got ${shown(signal)}`);

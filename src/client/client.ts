@@ -23,7 +23,7 @@ import { put128, shown, valueError } from "./fields.ts";
 import * as forms from "./forms.ts";
 import type { MakeLinks } from "./link.ts";
 import { NobodyThere } from "./nobody-there.ts";
-import { refuseMisplacedTls, warnOfUnknown } from "./options.ts";
+import { refuseMisplacedTls, refuseMisspelt, refuseUnknown } from "./options.ts";
 import type { FollowerReads } from "./peers.ts";
 import type { ClientPlatform } from "./platform.ts";
 import { nodePlatform } from "./platform.ts";
@@ -50,7 +50,6 @@ import type {
   NewTransfer,
 } from "./schema.ts";
 import { securityOf } from "./security.ts";
-import { unknownName } from "./short-records.ts";
 import type { TlsOptions } from "./tls-options.ts";
 import { CreateResults, type TransferBatch } from "./transfer-batch.ts";
 
@@ -220,13 +219,10 @@ function checkArgs(args: ClientInitArgs): void {
     (name) => args[name as keyof ClientInitArgs] === undefined,
   );
   if (missing.length === 0) {
-    warnOfUnknown("createClient", args, optionNames);
+    refuseMisspelt("createClient", args, optionNames);
     return;
   }
-  for (const name in args) {
-    if (optionNames.includes(name)) continue;
-    throw new TypeError(`createClient: ${unknownName("option", name, optionNames)}`);
-  }
+  refuseUnknown("createClient", args, optionNames);
   const verb = missing.length === 1 ? "is" : "are";
   throw new TypeError(`createClient: ${missing.join(" and ")} ${verb} missing: ${example}`);
 }

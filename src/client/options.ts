@@ -1,15 +1,8 @@
-/**
- * Warns about misspelled option names. `timeoutMS: 5000` would make calls wait forever, unnoticed until a server goes
- * down. Existing applications run with such names, so this is a process warning and not an error. Only a name
- * that would cost the client its TLS is refused.
- */
+/** Refuses unknown options. Ignoring `timeoutMS: 5000` would make calls wait forever, unnoticed until a server goes down. */
+
+import { nearestName } from "../core/edit-distance.ts";
 import { shown } from "./fields.ts";
 import { unknownName } from "./short-records.ts";
-import { nearestName } from "./suggest.ts";
-
-/** Names already checked, so that thousands of calls do not repeat a warning. */
-const told = new Set<string>();
-const toldMax = 100;
 
 /** Other libraries take TLS settings under such names, as `ssl`, `useTLS` and `caFile`. */
 function isAboutTls(name: string): boolean {
@@ -37,19 +30,17 @@ export function refuseMisplacedTls(options: object): void {
   }
 }
 
-function isTold(option: string): boolean {
-  if (told.has(option) || told.size === toldMax) return true;
-  told.add(option);
-  return false;
+/** @param where - The function that takes the options, for the message. @throws {TypeError} */
+export function refuseUnknown(where: string, options: object, names: readonly string[]): void {
+  for (const name in options)
+    if (!names.includes(name))
+      throw new TypeError(`${where}: ${unknownName("option", name, names)}`);
 }
 
-/** @param where - The function that takes the options, for the message. */
-export function warnOfUnknown(where: string, options: object, names: readonly string[]): void {
+/** For an application's whole configuration, as TigerBeetle's client takes it. A name that resembles no option is its own. */
+export function refuseMisspelt(where: string, options: object, names: readonly string[]): void {
   for (const name in options) {
-    if (names.includes(name)) continue;
-    if (isTold(`${where}: ${name}`)) continue;
-    // A name that resembles no option may be the application's own.
-    if (nearestName(name, names) === undefined) continue;
-    process.emitWarning(`${where}: ${unknownName("option", name, names)}`, "PacioliWarning");
+    if (names.includes(name) || nearestName(name, names) === undefined) continue;
+    throw new TypeError(`${where}: ${unknownName("option", name, names)}`);
   }
 }

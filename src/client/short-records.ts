@@ -7,10 +7,10 @@
  * Errors are built only here, after a problem was found. None of this runs for complete, valid records.
  */
 import { unreachable } from "../core/assert.ts";
+import { nearestName } from "../core/edit-distance.ts";
 import { shown, valueError } from "./fields.ts";
 import { TransferFlags } from "./records.ts";
 import type { Field, FieldsOf, LeftOut } from "./schema.ts";
-import { nearestName } from "./suggest.ts";
 
 /** One of the tables of schema.ts, prepared for reading. */
 export interface Schema<Whole = object> {

@@ -4,7 +4,7 @@
  */
 import { checkCallback, checkTimeout } from "../client/call.ts";
 import { shown } from "../client/fields.ts";
-import { warnOfUnknown } from "../client/options.ts";
+import { refuseUnknown } from "../client/options.ts";
 import {
   changedPagesLimit,
   formatLevel,
@@ -24,7 +24,7 @@ import { ledgerOptionNames } from "./option-names.ts";
  */
 export function checkLedgerOptions(given: LedgerOptions, isInMemory: boolean): LedgerOptions {
   const options = { ...given };
-  warnOfUnknown("openLedger", options, ledgerOptionNames);
+  refuseUnknown("openLedger", options, ledgerOptionNames);
   checkTimeout(options.timeoutMs, "timeoutMs", Number.POSITIVE_INFINITY);
   checkCallback(options.onRequest, "onRequest");
   checkCallback(options.onFailure, "onFailure");

@@ -1,5 +1,5 @@
 /** The side of guards, and the holds that they count. laws.test.ts has random cases. */
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import {
   type Books,
   type Expectation,
@@ -7,10 +7,7 @@ import {
   type NewLine,
   openBooks,
 } from "../../src/books/index.ts";
-import { Strictness } from "../../src/books/warnings.ts";
 import { codeOf } from "./shop.ts";
-
-afterEach(() => void vi.restoreAllMocks());
 
 const chart = {
   zone: "UTC",
@@ -34,13 +31,13 @@ const credit = (account: string, amount: number): NewLine => ({
 });
 
 /** With a guard on the seller of the line. */
-function guarded(line: NewLine, guard: Partial<Expectation> = { min: "0 EUR" }): NewEntry {
+function guarded(line: NewLine, guard: Partial<Expectation> = { min: "0 EUR" }) {
   const account = (line.debit === "bank" ? line.credit : line.debit).split(":", 2).join(":");
-  return { lines: [line], expect: [{ account, ...guard }] };
+  return { lines: [line], expect: [{ account, ...guard }] } satisfies NewEntry;
 }
 
 /** Ada and Bob have earned 100 and owe 30. Bob's fee came first, so his branch counts on the debit side. */
-async function openSellers(options = {}): Promise<Books> {
+async function openSellers(options: object = { strict: false }): Promise<Books> {
   const books = (await openBooks(":memory:", { chart, ...options })) as Books;
   await books.post("ada", { lines: [credit("ada:earnings", 100), debit("ada:owes", 30)] });
   await books.post("bob", { lines: [debit("bob:owes", 30), credit("bob:earnings", 100)] });
@@ -184,8 +181,8 @@ test("a capture with the lines of its hold keeps the side of its guard", async (
   expect((await books.entry("capture"))!.expect).toEqual(guards);
 });
 
-test("a strict book demands a side, but answers the retry of a booked entry", async () => {
-  const books = await openSellers({ strict: true });
+test("a book demands a side, but answers the retry of a booked entry", async () => {
+  const books = await openSellers({});
   const entry = guarded(debit("ada:earnings", 1));
   await expect(books.post("pay", entry)).rejects.toMatchObject({
     code: "malformed",
@@ -201,17 +198,14 @@ test("a strict book demands a side, but answers the retry of a booked entry", as
     expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");
 });
 
-test("the library warns only about a guard whose side is unclear", async () => {
-  const books = await openSellers();
-  const warn = vi.spyOn(Strictness.prototype, "warn");
+test("only a guard whose side is unclear is refused", async () => {
+  const books = await openSellers({});
   const account = "sellers:ada:owes";
   const hold = (guard: object) => ({
     ...guarded(debit("ada:owes", 1), { account, ...guard }),
     hold: {},
   });
-  await tried(books, hold({ min: "0 EUR" }));
-  expect(warn).not.toHaveBeenCalled();
-  for (const entry of [hold({ max: "99 EUR", exact: true }), guarded(debit("ada:earnings", 1))])
-    await tried(books, entry);
-  expect(warn.mock.calls.map(([{ code }]) => code)).toEqual(["PACIOLI_GUARD_WITHOUT_SIDE"]);
+  for (const guard of [{ min: "0 EUR" }, { max: "99 EUR", exact: true }])
+    expect(await tried(books, hold(guard))).toBe("ok");
+  expect(await tried(books, guarded(debit("ada:earnings", 1)))).toBe("malformed");
 });

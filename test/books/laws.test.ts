@@ -457,7 +457,8 @@ test.each([
           bank: { type: "asset" as const },
         },
       };
-      const books = (await openBooks(ledger, { book: `book-${++count}`, chart })) as Books;
+      const options = { book: `book-${++count}`, chart, strict: false };
+      const books = (await openBooks(ledger, options)) as Books;
       const firm = new Firm(books, world, clock, byUpdate);
       for (const each of world.history) await firm.live(each);
       await firm.limit();

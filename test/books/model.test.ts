@@ -149,12 +149,18 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   const period = { ...at, from: from ? dayText(from) : undefined };
   for (const kind of ["trial-balance", "balance-sheet", "income"] as const) {
     const [under, depth] = [maybe(maybe(workload.branch())), maybe(random.range(1, 2))];
-    expect(await books.report(kind, code, { ...period, under, depth })).toMatchObject(
-      reports.report(kind, under, depth),
-    );
+    expect(
+      await books.report(kind, code, { ...period, ...(under && { under }), depth }),
+    ).toMatchObject(reports.report(kind, under, depth));
     if (random.chance(0.3)) {
       const without = workload.tags();
-      const options = { ...at, under, depth, excludeTags: without, previousYear: true };
+      const options = {
+        ...at,
+        ...(under && { under }),
+        depth,
+        excludeTags: without,
+        previousYear: true,
+      };
       const report = await books.report(kind, code, { ...options, columns: "quarter" });
       compareColumns(report, (ofKind, first, last) => {
         const days = { from: dayNumber(first), through: dayNumber(last) };
@@ -178,7 +184,7 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   if (round % 5 === 0)
     return comparePages(
       rig,
-      books.accounts({ under: account, tags }),
+      books.accounts({ ...(account && { under: account }), tags }),
       reports.names(account, tags),
     );
   const order = round % 2 === 0 ? "newest" : "oldest";
@@ -186,13 +192,13 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   if (round % 5 < 3)
     return comparePages(
       rig,
-      books.entries({ ...period, account, tags, state, order }),
+      books.entries({ ...period, ...(account && { account }), tags, state, order }),
       ordered(reports.entries(account, tags, state !== undefined)),
     );
   if (round % 15 === 3)
     return comparePages(
       rig,
-      books.generalLedger({ ...period, account, currency: code }),
+      books.generalLedger({ ...period, ...(account && { account }), currency: code }),
       reports.generalLedger(account),
     );
   const name = account ?? "bank";

@@ -1,15 +1,19 @@
 // @module-tag quick
-/** What databases return means the same as the plain spelling: `null` for an unset field, and zeros after an amount. */
+/** With `strict: false`, what databases return means the same as the plain spelling: `null` for an unset field, and zeros after an amount. */
 import { expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { ada, all, bob, codeOf, line, openShop } from "./shop.ts";
 
 const nulls = (fields: string) => Object.fromEntries(fields.split(" ").map((name) => [name, null]));
-const unsetEntry = nulls("lines date memo tags hold settles action reverses expect force");
+const unsetEntry = nulls("date memo tags hold settles action reverses expect force");
+async function lenientShop() {
+  const { ledger } = await openShop();
+  return { ledger, books: await openBooks(ledger, { strict: false }) };
+}
 const row = (amount: string) => ({ ...line(ada, bob, amount), ...nulls("upTo floor memo") });
 
 test("an entry from a database is the retry of its plain spelling", async () => {
-  const { books } = await openShop();
+  const { books } = await lenientShop();
   const guard = { account: ada, ...nulls("min max version currency exact") };
   const spellings = [
     [{ lines: [line(ada, bob, 12.5)] }, { lines: [row("12.5000 USD")], tags: { order: null } }],
@@ -45,7 +49,7 @@ test("an entry from a database is the retry of its plain spelling", async () => 
 });
 
 test("nothing is rounded, guessed or lost", async () => {
-  const { books } = await openShop();
+  const { books } = await lenientShop();
   const lines = [line(ada, bob, 1)];
   for (const entry of [
     { lines: [row("1.0010 USD")] },
@@ -62,7 +66,7 @@ test("nothing is rounded, guessed or lost", async () => {
 });
 
 test("null keeps its own meaning in settings and limits, and is unset elsewhere", async () => {
-  const { books } = await openShop();
+  const { books } = await lenientShop();
   await books.update(ada, { title: "Ada", frozen: true, tags: { tier: "gold", region: null } });
   await books.update(ada, { title: null, min: { USD: "-20.0000" }, frozen: null, tags: null });
   const settings = { frozen: true, tags: { tier: "gold" }, min: { USD: "-20.00" } };
@@ -80,30 +84,30 @@ test("null keeps its own meaning in settings and limits, and is unset elsewhere"
 });
 
 test("reads take null for each option", async () => {
-  const { books, ledger } = await openShop();
+  const { books, ledger } = await lenientShop();
   const call = nulls("signal timeoutMs");
   const at = { ...call, ...nulls("through knownAt") };
   const period = { ...at, from: null };
   const reads = (of: <T>(options: T) => T | undefined) => {
     const page = of(nulls("after limit"));
-    const entries = { ...period, ...nulls("order account tags state") };
-    const report = nulls("under depth columns previousYear excludeTags titles limit after");
+    const entries = { ...period, ...nulls("order tags state") };
+    const report = nulls("depth columns previousYear excludeTags titles limit after");
     return Promise.all([
       books.entry("top-up", of({ ...call, knownAt: null })),
       books.balance(ada, "USD", of({ ...at, exact: null })),
-      books.balances("USD", of({ ...at, ...nulls("match tags min max") })).page(page),
+      books.balances("USD", of({ ...at, ...nulls("tags min max") })).page(page),
       books.entries(of(entries)).page(page),
       books.findEntries(of({ ...entries, ...nulls("text amount") })).page(page),
-      books.accounts(of(nulls("under tags"))).page(page),
-      books.findAccounts(of(nulls("under tags text"))).page(page),
+      books.accounts(of(nulls("tags"))).page(page),
+      books.findAccounts(of(nulls("tags text"))).page(page),
       books.statement(ada, "USD", of({ ...period, ...nulls("order exact") })).page(page),
       books.report("trial-balance", "USD", of({ ...period, ...report })),
-      books.generalLedger(of({ ...period, ...nulls("account currency") })).page(page),
+      books.generalLedger(of({ ...period, ...nulls("currency") })).page(page),
       books.records(of({ knownAt: null })).page(page),
       books.events(of(nulls("after signal balances"))).next(),
     ]);
   };
   expect(await reads((options) => options)).toEqual(await reads(() => undefined));
-  const again = await openBooks(ledger, { book: null, by: null, chart: null });
+  const again = await openBooks(ledger, { by: null, chart: null });
   expect(await all(again.balances("USD", { match: ada, min: "100.0000 USD" }))).toHaveLength(1);
 });

@@ -30,15 +30,14 @@ test.each<readonly [unknown, string]>([
   expect(() => createClient(args as ClientInitArgs)).toThrow(message);
 });
 
-test("an option that is nearly right is warned of once, and the program goes on", async () => {
-  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  const mistaken: object = { timeoutMS: 5000, name: "books" };
-  const client = connect([await start()], mistaken);
-  for (let calls = 0; calls < 3; calls += 1) {
-    expect(await client.lookupAccounts([1n], mistaken)).toEqual([]);
-  }
-  expect(warnings.mock.calls.map(([text]) => text)).toEqual([
-    "createClient: there is no option 'timeoutMS'; did you mean timeoutMs?",
-    "a call: there is no option 'timeoutMS'; did you mean timeoutMs?",
-  ]);
+test("a call refuses every unknown option, and createClient one that is nearly right", async () => {
+  const addresses = [await start()];
+  const mistaken: object = { timeoutMS: 5000 };
+  const own: object = { name: "books" };
+  const advice = "there is no option 'timeoutMS'; did you mean timeoutMs?";
+  expect(() => connect(addresses, mistaken)).toThrow(`createClient: ${advice}`);
+  const client = connect(addresses, own);
+  await expect(client.lookupAccounts([1n], mistaken)).rejects.toThrow(`a call: ${advice}`);
+  await expect(client.lookupAccounts([1n], own)).rejects.toThrow("there is no option 'name'");
+  expect(await client.lookupAccounts([1n], { timeoutMs: undefined })).toEqual([]);
 });

@@ -186,7 +186,7 @@ test.each(firstInCi(1, [1, 2]))(
         { lines },
         { lines },
         { lines, hold: {} },
-        { settles: holds.at(-1), lines: pick([undefined, []]) },
+        { settles: holds.at(-1), ...pick([{}, { lines: [] }]) },
         { reverses: pick(posted.slice(-5)) },
         { lines: [], expect: [{ account, min: available, max: available }] },
       ]);

@@ -99,7 +99,7 @@ async function postRandomly(books: Books, count: number): Promise<void> {
         first.debit,
         money(unitsOf(first.amount) / 3n, currencyOf(first.amount)),
       );
-      return { reverses, lines: pick([undefined, [part]]) };
+      return { reverses, ...pick([{}, { lines: [part] }]) };
     }
     if (random.chance(0.03)) return { hold: { seconds: 1 }, lines };
     const isHold = random.chance(0.25);

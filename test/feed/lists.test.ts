@@ -44,7 +44,8 @@ async function pagesOf(read: ReadEvents, options: FeedOptions): Promise<FeedEven
 
 test.each([undefined, "main"])("a page of the feed of %s ends only between lists", async (book) => {
   const { ledger, books } = await openLists();
-  const { events } = await ledger.readEvents({ book });
+  const feed = book === undefined ? {} : { book };
+  const { events } = await ledger.readEvents(feed);
   const at = (key: string) => events.findIndex(({ data }) => "key" in data && data.key === key);
   // A list begins behind the entry before it.
   const spans = [
@@ -56,7 +57,7 @@ test.each([undefined, "main"])("a page of the feed of %s ends only between lists
     events.map((_, index) => spans.some(([before, last]) => index > before! && index < last!)),
   );
   for (const limit of [1, 2, 5, 13, 40]) {
-    const pages = await pagesOf(ledger.readEvents, { book, limit });
+    const pages = await pagesOf(ledger.readEvents, { ...feed, limit });
     expect(pages.flat()).toEqual(events);
     for (const page of pages) {
       expect(page.at(-1)).not.toHaveProperty("listContinues");
@@ -64,7 +65,7 @@ test.each([undefined, "main"])("a page of the feed of %s ends only between lists
     }
   }
   for (let index = at("top-up"); index < at("a2"); index += 1) {
-    const page = await ledger.readEvents({ book, after: events[index]!.cursor, limit: 1 });
+    const page = await ledger.readEvents({ ...feed, after: events[index]!.cursor, limit: 1 });
     expect(page.events).toEqual(events.slice(index + 1, at("a2") + 1));
   }
   const records = await all(books.records());

@@ -32,6 +32,37 @@ test("a generated client captures a whole hold, although it sends its unset line
   expect((await books.entry("end"))!.lines).toEqual(lines);
 });
 
+test("null or empty lines take everything only from a generated client", async () => {
+  const { api, books, put } = await shop();
+  await books.post("order", { lines });
+  for (const key of ["cart", "other"]) await books.post(key, { lines, hold: {} });
+  const entries = [
+    { reverses: "order", lines: null },
+    { reverses: "order", lines: [] },
+    { reverses: "order", lines: null, data: { reason: "broken" } },
+    { reverses: "order", lines: null, memo: null },
+    { settles: "cart", lines: null },
+    { settles: "cart", action: "capture", lines: null },
+    { settles: "cart", action: "capture", lines: [] },
+  ];
+  for (const entry of entries) {
+    expect(await put("k", entry), JSON.stringify(entry)).toBe("400 malformed");
+    const list = [
+      { key: "k", ...entry },
+      { key: "l", lines },
+    ];
+    const { body } = await api.send("POST", `${book}/entries`, { atomic: true, entries: list });
+    expect(body.results).toMatchObject([{ status: 400 }, { status: 422 }]);
+  }
+  const unset = nulls("lines date memo tags data hold settles action reverses expect force");
+  expect(await put("refund", { ...unset, reverses: "order" })).toBe("201");
+  expect(await put("refund", entries[0]!)).toBe("200");
+  expect(await put("end", { settles: "cart", action: "capture" })).toBe("201");
+  expect(await put("end", entries.at(-1)!)).toBe("200");
+  expect(await put("free", { settles: "other", action: "release", lines: null })).toBe("201");
+  expect(await put("order-undefined", { lines })).toBe("400 malformed");
+});
+
 test("a chart that inherits keeps its nulls over HTTP, and a balance has its side", async () => {
   const { api } = await shop();
   const accounts = { "wallets:staff:*": { type: "liability", min: { USD: null }, max: null } };
@@ -358,7 +389,7 @@ test("with strict, an ambiguous null is refused unless its entry is booked", asy
   expect(await statuses(true)).toEqual([422, 400]);
   expect(await statuses(null)).toEqual([400, 400]);
   expect(await statuses(false)).toEqual([201, 400]);
-  expect(await put("refund", refund)).toBe("201");
+  expect(await put("refund", { reverses: "order" })).toBe("201");
   expect(await put("refund?strict=true", refund)).toBe("200");
   expect(await statuses(true)).toEqual([200, 200]);
   expect(await put("end?strict=true", { key: "end", settles: "cart" })).toBe("201");

@@ -126,7 +126,7 @@ export async function correct(books: Books<Shop>, id: string, cents: number): Pr
     expect: [{ account: `customers:${id}`, min: "0 USD" }],
   };
   const posted = await books.post(id, payout);
-  books.postMany([{ key: id, entry: { reverses: id, lines: posted.reversible } }]);
+  books.postMany([{ key: id, entry: { reverses: id, lines: posted.reversible ?? [] } }]);
   pay(posted.balances[0]!.account, posted.lines[0]!.amount);
 
   for (const name of ["income", "income:*", "*:fees", "customers:*:cash", "wallets:*"] as const) {
@@ -167,9 +167,24 @@ export function rows(books: Books<Shop>, text: string | null, seconds: number | 
     date: text,
     settles: text,
   });
-  books.postMany([{ key: "k", entry: { settles: "cart", lines: null, memo: text } }]);
+  books.postMany([{ key: "k", entry: { settles: "cart", memo: text } }]);
   books.update("bank", { frozen: null, tags: { tier: text } });
-  books.entries({ from: text, account: null }).page({ after: text, limit: null });
+  books.entries({ from: text }).page({ after: text, limit: null });
   books.events({ after: text });
-  openBooks(":memory:", { book: text, by: text });
+  openBooks(":memory:", { by: text, strict: false });
+}
+
+/** A field whose absence means "all" may be left out, but not be missing. */
+export function missing(books: Books, name: string | undefined): void {
+  // @ts-expect-error 'null'
+  books.post("k", { reverses: "order", lines: null });
+  // @ts-expect-error 'null'
+  books.entries({ account: null });
+  // @ts-expect-error 'null'
+  books.accounts({ under: null });
+  // @ts-expect-error 'null'
+  books.balances("USD", { match: null });
+  // @ts-expect-error 'null'
+  openBooks(":memory:", { book: null });
+  books.entries(name === undefined ? {} : { account: name });
 }

@@ -20,7 +20,7 @@ import type { WriteChannel } from "../transport/channel.ts";
 import { contentOf } from "../transport/item.ts";
 import { isRequestError } from "../transport/outcome.ts";
 import type { ChartPart } from "../types.ts";
-import { hasOnlyKnownParts, unseenRefusal } from "../writes/names.ts";
+import { checkPattern } from "../writes/names.ts";
 import { mergedSharedLimit } from "./merge-limits.ts";
 
 type Shared = Chart["shared"];
@@ -43,7 +43,7 @@ export function mergedShared(
       const message = `${pattern} cannot leave shared; to remove one of its limits, give it null`;
       throw new Refused("malformed", message);
     }
-    if (!hasOnlyKnownParts(pattern, known?.accounts ?? {})) throw unseenRefusal(pattern);
+    checkPattern(pattern, known);
     trimLimits(given, currencies);
     const before = merged.get(pattern) as SharedRule | undefined;
     const { counting: _, ...rule } = { ...before, ...given, side: given.side ?? before?.side };

@@ -23,14 +23,22 @@ import { Rules } from "../../protocol/books/rules.ts";
 import { SharedRules } from "../../protocol/books/shared.ts";
 import { dayText } from "../../protocol/books/texts.ts";
 import { dayOf, Zone } from "../calendar.ts";
-import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "../input.ts";
+import {
+  canonicalJson,
+  checkFields,
+  checkOptions,
+  flagOf,
+  refuseFault,
+  textOf,
+  tooLarge,
+} from "../input.ts";
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
 import { branchesThatNeedSide } from "../traps/lost-sides.ts";
 import { sharedChanges, sharedWarnings } from "../traps/shared-changes.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "../writes/change.ts";
-import { hasOnlyKnownParts, unseenRefusal } from "../writes/names.ts";
+import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";
 import {
   checkCoversAccounts,
   countOlderAccounts,
@@ -85,7 +93,7 @@ async function merge(
   { check, counted, warn, merged }: DefineHooks,
   progress: Progress,
 ): Promise<Defined> {
-  checkFields("the options", options, ["dryRun"]);
+  checkOptions("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
   checkFields("a chart", part, partFields);
   const fields = Object.entries(JSON.parse(canonicalJson("a chart", part, bookLimits.chartBytes)));
@@ -96,6 +104,7 @@ async function merge(
   const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
   for (;;) {
     const known = await channel.findChart();
+    if (known === null && hasMissingWord(channel.book)) throw missingRefusal("book", channel.book);
     // The call's own declaration is no change that its caller has missed.
     if (known?.version !== progress.declaredVersion) check?.(known);
     const before = known?.rules.chart;
@@ -209,7 +218,7 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
         throw new Refused("malformed", `the chart has ${pattern} twice, in different spellings`);
       if (rule === null)
         throw new Refused("malformed", `${pattern} cannot be removed; give it the limits it needs`);
-      if (!hasOnlyKnownParts(pattern, known?.accounts ?? {})) throw unseenRefusal(pattern);
+      checkPattern(pattern, known);
       trimLimits(rule, chart.currencies);
       given.set(pattern, rule as Rule);
     }

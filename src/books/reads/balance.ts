@@ -10,7 +10,7 @@ import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
 import { accountTotals, incomingTag, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
 import { type Currency, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Side } from "../../protocol/books/values.ts";
-import { checkFields, flagOf } from "../input.ts";
+import { checkOptions, flagOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { BalanceOptions } from "../types.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
@@ -231,7 +231,7 @@ export async function balance(
   code: string,
   at: BalanceOptions = {},
 ): Promise<Balance> {
-  checkFields("the options", at, balanceFields);
+  checkOptions("the options", at, balanceFields);
   const selection = selectionOf("the account", account, flagOf("exact", at.exact));
   const side = statedSide(at.side);
   const currency = channel.withChart((chart) => chart.currency(code));

@@ -4,10 +4,11 @@
  *
  * Each page of a list is a call. It has the options of the list and its own.
  *
- * Filters are judged here (../ambiguous.ts), because the reads get them without their nulls.
+ * Filters are judged here (../missing.ts), because the reads get them without their nulls.
  */
 import { isObject } from "../../protocol/books/chart.ts";
-import { judge, type Place } from "../ambiguous.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { judge } from "../missing.ts";
 import { CallLimits, hasLimits, plainOptions } from "../transport/call-limits.ts";
 import type { Channel, ReadChannel } from "../transport/channel.ts";
 import { StoppableChannel } from "../transport/stoppable-channel.ts";
@@ -52,7 +53,14 @@ export function limitedReads<Reads extends object>(
     const readWith = (options: readonly CallOptions[], given: unknown[]): ReturnType<Read> =>
       over(new StoppableChannel(channel, limitsOf(options), check))[name]!(...given);
     return (...given) => {
-      const refusal = judge(channel.strictness, name as Place, given.find(isObject));
+      const objects = given.filter(isObject);
+      const refusal =
+        objects.length > 1
+          ? new Refused(
+              "malformed",
+              `${name} takes one object; put all its options into that, and those of a page into page()`,
+            )
+          : judge(channel.strictness, name, objects[0]);
       if (refusal !== null)
         return over(refusing(channel, refusal))[name]!(...given.map(plainOptions));
       const last = given.at(-1);

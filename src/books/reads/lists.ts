@@ -10,7 +10,7 @@ import { tagsFrom } from "../../protocol/books/texts.ts";
 import type { BookRecord, Entry, Tags } from "../../protocol/books/values.ts";
 import type { WordReader } from "../../protocol/books/words.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
-import { checkFields, copyOf, integerOf, isUnder, malformed, nameOf, tagTexts } from "../input.ts";
+import { checkOptions, copyOf, integerOf, isUnder, malformed, nameOf, tagTexts } from "../input.ts";
 import type { Page, ReadChannel } from "../transport/channel.ts";
 import type {
   AccountFilter,
@@ -55,7 +55,7 @@ export async function readPage<T>(
   open: OpenSource<T>,
   options: PageOptions = {},
 ): ReturnType<List<T>["page"]> {
-  checkFields("the options", options, ["after", "limit"]);
+  checkOptions("the options", options, ["after", "limit"]);
   const limit = integerOf("limit", options.limit ?? 100, 10_000);
   const cursor = options.after === undefined ? null : parseCursor(options.after);
   return channel.inOneHistory(async () => {
@@ -136,7 +136,7 @@ export async function entrySource(
   channel: ReadChannel,
   filter: EntryFilter = {},
 ): Promise<Source<Entry>> {
-  checkFields("the filter", filter, entryFilterFields);
+  checkOptions("the filter", filter, entryFilterFields);
   const { state } = filter;
   if (state !== undefined && state !== "held") throw malformed("state", '"held"', state);
   const text = filter.account === undefined ? "" : nameOf("account", filter.account);
@@ -171,7 +171,7 @@ export async function accountSource(
   channel: ReadChannel,
   filter: AccountFilter = {},
 ): Promise<Source<NamedAccount>> {
-  checkFields("the filter", filter, accountFilterFields);
+  checkOptions("the filter", filter, accountFilterFields);
   const text = filter.under === undefined ? "" : nameOf("under", filter.under);
   const tags = tagTexts(filter.tags);
   await checkBranch(channel, text);
@@ -200,7 +200,7 @@ export async function recordSource(
   at: Period = {},
   decode = recordAt,
 ): Promise<Source<BookRecord>> {
-  checkFields("the options", at, ["knownAt"]);
+  checkOptions("the options", at, ["knownAt"]);
   return {
     query: { kind: ItemKind.listRecords, ...periodOf(at), through: 0 },
     read: (reader, chart) => decode(reader.memory, skipListed(reader), chart),

@@ -28,7 +28,7 @@ async function* openHolds(
   at: bigint,
   changedThrough = 0,
 ): AsyncGenerator<Entry[]> {
-  const filter = { account: account || undefined, state: "held", knownAt: momentText(at) } as const;
+  const filter = { ...(account && { account }), state: "held", knownAt: momentText(at) } as const;
   const flags = QueryFlag.held | (changedThrough === 0 ? 0 : QueryFlag.overdue);
   const holds = pagesOf(channel, async () => {
     const { query } = await entrySource(channel, filter);

@@ -7,7 +7,7 @@
  */
 import type { Position } from "../../protocol/books/items.ts";
 import { dayText } from "../../protocol/books/texts.ts";
-import { checkFields, copyOf, integerOf } from "../input.ts";
+import { checkOptions, copyOf, integerOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { PageOptions, Scan, ScanPage } from "../types.ts";
 import { checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
@@ -37,8 +37,8 @@ export function scanOf<Item, T, Given>(
   const copy = copyOf(given, fields);
   const page = (options: PageOptions = {}) =>
     channel.calls.during(async () => {
-      checkFields("the search", copy, fields);
-      checkFields("the options", options, ["after", "limit"]);
+      checkOptions("the search", copy, fields);
+      checkOptions("the options", options, ["after", "limit"]);
       const { after } = options;
       const limit = integerOf("limit", options.limit ?? 100, 10_000);
       return channel.inOneHistory(async () => scanPage(channel, await open(copy), after, limit));

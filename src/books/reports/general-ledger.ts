@@ -1,6 +1,6 @@
 /** The general ledger: the list of entries, with only what they posted, and with the type and title of each account. */
 import type { Entry } from "../../protocol/books/values.ts";
-import { checkFields } from "../input.ts";
+import { checkOptions } from "../input.ts";
 import { correctStates } from "../reads/entries.ts";
 import { entrySource, type Source } from "../reads/lists.ts";
 import { periodFields } from "../reads/totals.ts";
@@ -15,7 +15,7 @@ export async function generalLedgerSource(
   channel: ReadChannel,
   filter: GeneralLedgerFilter = {},
 ): Promise<Source<GeneralLedgerEntry>> {
-  checkFields("the filter", filter, generalLedgerFields);
+  checkOptions("the filter", filter, generalLedgerFields);
   const { currency, ...ofEntries } = filter;
   if (currency !== undefined) await channel.withChart((chart) => chart.currency(currency));
   const { query, read } = await entrySource(channel, ofEntries);

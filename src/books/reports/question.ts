@@ -2,7 +2,15 @@
 import { isObject } from "../../protocol/books/chart.ts";
 import type { AccountType } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { checkFields, flagOf, integerOf, malformed, nameOf, tagTexts, tooLarge } from "../input.ts";
+import {
+  checkOptions,
+  flagOf,
+  integerOf,
+  malformed,
+  nameOf,
+  tagTexts,
+  tooLarge,
+} from "../input.ts";
 import { checkOf, listChanged } from "../reads/cursor.ts";
 import { periodFields, periodOf } from "../reads/totals.ts";
 import type { ReportKind, ReportOptions } from "../types.ts";
@@ -32,7 +40,7 @@ export type Question = Readonly<ReturnType<typeof questionOf>>;
 
 export function questionOf(kind: ReportKind, code: string, options: ReportOptions = {}) {
   checkWord("the kind", kind, reportTypes);
-  checkFields("the options", options, fields);
+  checkOptions("the options", options, fields);
   const { under, depth, columns, titles, otherCurrencies = true, limit, after } = options;
   if (columns !== undefined) checkWord("columns", columns, monthsIn);
   return {

@@ -30,7 +30,7 @@ export type ReportKind = "trial-balance" | "balance-sheet" | "income";
 
 export interface ReportOptions<N extends Names = Names> extends Period {
   /** Only this name and those below it. */
-  under?: GroupName<N> | undefined;
+  under?: GroupName<N>;
   /** Sums all names with the same first so many parts. */
   depth?: number | undefined;
   /** Divides the period into up to 120 columns. Quarters and years are fiscal. Default period: the fiscal year so far. */
@@ -185,7 +185,7 @@ export interface StatementPage<N extends Names = Names> {
 
 export interface GeneralLedgerFilter<N extends Names = Names> extends Period {
   /** Only postings to this name and those below it. */
-  account?: GroupName<N> | undefined;
+  account?: GroupName<N>;
   currency?: CurrencyCode<N> | undefined;
 }
 

@@ -18,7 +18,7 @@ import {
 } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Entry } from "../../protocol/books/values.ts";
-import { checkFields, flagOf, isUnder, nameOf } from "../input.ts";
+import { checkOptions, flagOf, isUnder, nameOf } from "../input.ts";
 import { belongsTo, type Cursor, otherList } from "../reads/cursor.ts";
 import { findEntry } from "../reads/entries.ts";
 import { backwards, isNewestFirst, readPage, type Source } from "../reads/lists.ts";
@@ -45,17 +45,10 @@ import type {
   StatementRow,
   StatementSummary,
 } from "../types.ts";
-import { type Notice, Strictness } from "../warnings.ts";
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 
 export const statementFields = [...periodFields, "order", "exact", "side", "counterAccounts"];
-
-const ownOrGroup = (name: string): Notice => ({
-  code: "PACIOLI_STATEMENT_OF_GROUP",
-  kind: "statement",
-  text: `${name} has postings of its own and accounts below it, and its statement covers them all; pass \`exact: false\` to mean that, or \`exact: true\` for its own postings`,
-});
 
 interface Form {
   readonly exact: boolean;
@@ -80,7 +73,7 @@ export async function statementPage(
   options: StatementOptions = {},
   pageOptions?: PageOptions,
 ): Promise<StatementPage> {
-  checkFields("the period", options, statementFields);
+  checkOptions("the period", options, statementFields);
   flagOf("exact", options.exact);
   flagOf("counterAccounts", options.counterAccounts);
   statedSide(options.side);
@@ -117,7 +110,6 @@ class Statement {
 
   async begun(): Promise<{ source: Source<StatementRow>; summary: StatementSummary }> {
     const { sum, knownAt, firstType, hasAccountsBelow } = await this.readTotals();
-    if (hasAccountsBelow && this.options.exact === undefined) await this.judgeDefault(knownAt);
     // Without accounts below it, the name's own postings are the whole group, and much cheaper to list.
     const { exact = firstType !== undefined && !hasAccountsBelow } = this.options;
     const type = leadingType(this.channel, this.name, firstType);
@@ -159,15 +151,6 @@ class Statement {
     const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
     const net = await netBefore(channel, this.query, { ...cursor, row });
     return this.source({ exact: true, sign }, sign * net);
-  }
-
-  /** Up to 0.3.0, a name with postings of its own showed only those. */
-  private async judgeDefault(knownAt: bigint): Promise<void> {
-    const { channel, name } = this;
-    if (channel.strictness === Strictness.silent || channel.chart!.rules.of(name) === null) return;
-    const own = { text: name, currency: this.currency.number, knownAt, limit: 1 };
-    const { count } = await channel.read({ kind: ItemKind.listPostings, ...own });
-    if (count > 0) channel.strictness.check(ownOrGroup(name));
   }
 
   private async readTotals(): Promise<Totals> {

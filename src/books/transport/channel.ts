@@ -39,8 +39,8 @@ import { Refused } from "../../protocol/books/refused.ts";
 import { noWords, type WordReader } from "../../protocol/books/words.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { KnownChart } from "../charts/known-chart.ts";
+import type { Strictness } from "../missing.ts";
 import type { Watcher } from "../traps/doubts.ts";
-import { Strictness } from "../warnings.ts";
 import type { CallLimits } from "./call-limits.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
 import { contentOf, type Item, type RequestHead, type Result } from "./item.ts";
@@ -130,7 +130,7 @@ export class Channel implements LaneOwner {
     readonly send: SendRequest,
     readonly book: string,
     private readonly by: string,
-    readonly strictness = Strictness.silent,
+    readonly strictness: Strictness = "copying",
   ) {
     this.scopeName = book;
     this.writes = new Lane(this, "writes");

@@ -5,7 +5,7 @@
  */
 import type { Query } from "../../protocol/books/items.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
-import type { Strictness } from "../warnings.ts";
+import type { Strictness } from "../missing.ts";
 import type { CallLimits } from "./call-limits.ts";
 import type { Channel, Page, WriteChannel } from "./channel.ts";
 import type { Item, Result } from "./item.ts";

@@ -19,7 +19,7 @@ import type { Nullable } from "../nullable.ts";
 import type { Doubt } from "../traps/doubts.ts";
 import { doubtOfGuard } from "../traps/entry-limits.ts";
 import { type Asked, askedOf, sideCodeOf } from "./encode-extensions.ts";
-import { unseenIn } from "./names.ts";
+import { hasMissingWord, unseenIn } from "./names.ts";
 
 export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "side", "exact", "memo"];
 export const expectFields = ["account", "min", "max", "version", "currency", "exact", "side"];
@@ -41,7 +41,7 @@ export interface Guard {
   readonly named: readonly string[];
 }
 
-/** A name that breaks the rule of names.ts. */
+/** A name that breaks a rule of names.ts. */
 export interface OddName {
   readonly name: string;
   readonly line: number | undefined;
@@ -232,7 +232,7 @@ export class Moves {
     const { accounts, names, currencies } = this;
     for (let place = 0; place < accounts; place += 1)
       if (names[place] === name && currencies[place] === currency) return place;
-    if (!this.hasPlainNames && unseenIn(name) !== undefined)
+    if (hasMissingWord(name) || (!this.hasPlainNames && unseenIn(name) !== undefined))
       this.oddNames = [...this.oddNames, { name, line }];
     names[accounts] = name;
     currencies[accounts] = currency;

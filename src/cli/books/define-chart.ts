@@ -1,8 +1,10 @@
 /** `pacioli books define`: reads a chart file, and says what it changes. */
+
 import { channelOf } from "../../books/book.ts";
 import { define } from "../../books/charts/define.ts";
 import type { Warning } from "../../books/charts/dropped-limits.ts";
 import type { Books, ChartChange, ChartPart } from "../../books/index.ts";
+import { requireValues } from "../../books/missing.ts";
 import { limitOnParentIn } from "../../books/traps/parent-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
@@ -49,6 +51,7 @@ export async function defineChart(
     steps += 1;
     if (steps === 1) terminal.error(countingNote);
   };
+  requireValues("strict", "a chart", chart);
   const merged = await define(
     channel,
     chart,

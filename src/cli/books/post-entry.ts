@@ -4,6 +4,7 @@
  * Invariant: the key and the entry follow from the command line, never from the clock or a balance. So a repeated
  * command books nothing more, even on another day. A dry run gives the ledger the same entry to judge.
  */
+import { channelOf, writesOver } from "../../books/book.ts";
 import { type NewEntry, type NewLine, type Posted, Refused } from "../../books/index.ts";
 import { currencyOf } from "../../formats/sheets/sheets.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
@@ -133,6 +134,9 @@ function moneyOf({ chart, values }: BookRun, written: string): string {
   return `${figure} ${code ?? codes[0]}`;
 }
 
+/** A script writes `null` into a file for what it did not find. */
+const strictly = (books: BookRun["books"]) => writesOver(channelOf(books), "strict");
+
 /** What would be booked now: nothing for a repeat, or for a refusal, which `post` reports. */
 async function preview(
   { books }: BookRun,
@@ -140,7 +144,7 @@ async function preview(
   entry: NewEntry,
 ): Promise<Posted | undefined> {
   try {
-    const posted = await books.post(key, entry, { dryRun: true });
+    const posted = await strictly(books).post(key, entry, { dryRun: true });
     return posted.replayed ? undefined : posted;
   } catch (error) {
     if (error instanceof Refused) return undefined;
@@ -170,13 +174,15 @@ async function post(run: BookRun, key: string, entry: NewEntry): Promise<Posted>
   const { books, values, terminal } = run;
   const dryRun = values["dry-run"];
   const newAccounts = await newAccountsOf(run, key, entry);
-  const posted = await books.post(key, entry, { dryRun }).catch((error: unknown) => {
-    if (error instanceof Refused && error.code === "period_locked")
-      error.message += "; give a later --date, or reopen them with 'pacioli books lock --reopen'";
-    if (error instanceof Refused && error.code === "key_reused")
-      error.message += " ('pacioli books entries' lists it)";
-    throw error;
-  });
+  const posted = await strictly(books)
+    .post(key, entry, { dryRun })
+    .catch((error: unknown) => {
+      if (error instanceof Refused && error.code === "period_locked")
+        error.message += "; give a later --date, or reopen them with 'pacioli books lock --reopen'";
+      if (error instanceof Refused && error.code === "key_reused")
+        error.message += " ('pacioli books entries' lists it)";
+      throw error;
+    });
   const notes = newAccounts.map(
     ({ name, currency }) => `new account in ${currency}: ${oneLine(name)}\n`,
   );

@@ -47,7 +47,8 @@ export async function printBooks(
   const { side } = values;
   const period = periodOf(run);
   const at = { through: period.through, knownAt: period.knownAt };
-  const scope = { ...period, under: name, depth: values.depth };
+  const scope = { ...period, ...(name !== undefined && { under: name }), depth: values.depth };
+  const onAccount = (account?: string) => (account === undefined ? period : { ...period, account });
   const currencies =
     values.currency === undefined ? Object.keys(chart.currencies) : [values.currency];
   switch (action) {
@@ -77,17 +78,16 @@ export async function printBooks(
       );
     }
     case "general-ledger": {
-      const list = books.generalLedger({ ...period, account: name, currency: values.currency });
+      const list = books.generalLedger({ ...onAccount(name), currency: values.currency });
       return write(
         terminal,
         format === "json" ? jsonText(list) : csvText(generalLedgerSheet, list),
       );
     }
     case "find": {
-      const { account } = values;
       const [amount, second] = values.amount.map(plainAmount);
       if (second !== undefined) throw new CommandError("--amount is given twice; give it once.");
-      const search = { ...period, text: name, amount, account, tags: tagsOf(values.tag) };
+      const search = { ...onAccount(values.account), text: name, amount, tags: tagsOf(values.tag) };
       return printScan(books.findEntries(search), "entries", terminal, (found) =>
         print(sheets.entrySheet, found),
       );
@@ -100,7 +100,7 @@ export async function printBooks(
       const state = values.held ? "held" : undefined;
       return print(
         sheets.entrySheet,
-        books.entries({ ...period, account: name, tags: tagsOf(values.tag), state }),
+        books.entries({ ...onAccount(name), tags: tagsOf(values.tag), state }),
       );
     }
     default: {

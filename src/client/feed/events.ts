@@ -32,8 +32,11 @@ function queryOf(options: FeedOptions, limitMin: number): FeedQuery {
   for (const name in options)
     if (!optionNames.includes(name)) throw new TypeError(unknownName("option", name, optionNames));
   const { after, book, limit = feedEventsMax } = options;
-  if (book !== undefined && !(typeof book === "string" && bookNamePattern.test(book)))
-    throw new RangeError(`book must be the name of a book, got ${shown(book)}`);
+  // A tenant without a book must not get the whole feed.
+  if ("book" in options && !(typeof book === "string" && bookNamePattern.test(book)))
+    throw new RangeError(
+      `book must be the name of a book, got ${shown(book)}; leave it out for the whole feed`,
+    );
   if (!Number.isInteger(limit) || limit < limitMin || limit > feedEventsMax)
     throw new RangeError(
       `limit must be a whole number from ${limitMin} to ${feedEventsMax}, got ${shown(limit)}`,

@@ -29,7 +29,7 @@ export interface FeedOptions extends CallOptions {
   /** A cursor, or `"now"` to leave out the past. Default: the ledger's beginning. */
   readonly after?: string | undefined;
   /** Only the records of this book, for which the right to read it suffices. Its cursors fit no other feed. */
-  readonly book?: string | undefined;
+  readonly book?: string;
   /** Most events of a page, up to 8,000, which is the default. `readEvents` takes 0, to measure the lag. */
   readonly limit?: number | undefined;
 }

@@ -37,7 +37,8 @@ export function eventSource(link: LedgerLink, options: EventOptions): Source<str
     link.ask(async (client) => {
       if (stored !== undefined) checkCursor("the sink", stored, book);
       const readPage = readerOf?.(client) ?? client.readEvents;
-      const read = (after: string | undefined) => readPage({ after, book, limit, signal });
+      const read = (after: string | undefined) =>
+        readPage({ after, ...(book !== undefined && { book }), limit, signal });
       const { events, cursor, remaining } = await read(stored ?? start).catch((error: unknown) => {
         if (error instanceof Refused)
           throw new UserError(`the ledger has no book '${book}'; check --book.`);

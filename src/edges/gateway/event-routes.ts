@@ -82,7 +82,7 @@ class EventStream {
       );
     try {
       for await (const page of followPages(read, {
-        book,
+        ...(book !== undefined && { book }),
         after,
         limit: pageEvents,
         signal: ending.signal,

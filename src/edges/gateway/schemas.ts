@@ -353,11 +353,15 @@ const newEntry = {
   action: optional(
     oneOf(
       actionNames,
-      "What happens to the hold in `settles`; absent and empty lines then mean the same, so a `capture` with `[]` " +
-        "takes the whole hold. `capture` and `release` end it. The others leave it open, and their lines are differences.",
+      "What happens to the hold in `settles`. To capture all of it, leave out `lines`: null or empty lines are refused, " +
+        "unless the body shows that its client writes every unset field so. `capture` and `release` end it. The others leave it open, and their lines are differences.",
     ),
   ),
-  reverses: optional(text("Takes back lines of this entry. Without lines: all that is left.")),
+  reverses: optional(
+    text(
+      "Takes back lines of this entry. Leave out `lines` to take all that is left; null is refused as in a capture.",
+    ),
+  ),
   expect: optional(listOf(Expectation)),
   force: optional(
     listOf(Force, {

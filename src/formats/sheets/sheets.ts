@@ -114,8 +114,8 @@ export async function balancesIn(
   currencies: readonly string[],
   { exact, side, ...at }: BalanceOptions,
 ): Promise<NamedBalance[]> {
-  const under = fixedPrefixOf(account) || undefined;
-  const least = { under, depth: 1, titles: false, otherCurrencies: false };
+  const under = fixedPrefixOf(account);
+  const least = { ...(under && { under }), depth: 1, titles: false, otherCurrencies: false };
   const { knownAt } =
     currencies.length > 1 ? await books.report("income", currencies[0]!, { ...at, ...least }) : at;
   const balanceIn = async (code: string): Promise<NamedBalance> => {

@@ -4,6 +4,7 @@
  * on a time zone database, so all replicas agree.
  */
 
+import { nearestName } from "../../core/edit-distance.ts";
 import { type AccountType, accountTypes } from "./account-types.ts";
 import { isName } from "./entry.ts";
 import { bookLimits } from "./format.ts";
@@ -116,7 +117,9 @@ export function fieldsFault(what: string, value: unknown, fields: readonly strin
   // Unlike `Object.keys`, this allocates nothing.
   for (const field in value) {
     if (fields.includes(field) || !Object.hasOwn(value, field)) continue;
-    return `${what} has no field ${quoted(field)}; it has ${fields.join(", ")}`;
+    const nearest = nearestName(field, fields);
+    const remedy = nearest ? `did you mean ${nearest}?` : `it has ${fields.join(", ")}`;
+    return `${what} has no field ${quoted(field)}; ${remedy}`;
   }
   return null;
 }

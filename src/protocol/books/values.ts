@@ -103,7 +103,7 @@ export interface Expectation<N extends Names = Names> {
 /** An entry as you give it to `post`. */
 export interface NewEntry<N extends Names = Names> {
   /** Up to 1,000. All are booked, or none. */
-  lines?: NewLine<N>[] | undefined;
+  lines?: NewLine<N>[];
   /** The effective date. Default: today. */
   date?: Day | undefined;
   /** A description of up to 4 KiB. */

@@ -82,7 +82,10 @@ export class Application {
 
   books(book: string): Promise<Books> {
     if (!this.opened.has(book))
-      this.opened.set(book, this.library().openBooks(this.client, { book, by: this.name }));
+      this.opened.set(
+        book,
+        this.library().openBooks(this.client, { book, by: this.name, strict: false }),
+      );
     return this.opened.get(book)!;
   }
 
@@ -192,7 +195,7 @@ async function entryOf(post: Post, books: Books): Promise<NewEntry> {
   return {
     ...post.texts,
     date: post.backdated ? post.date : undefined,
-    lines: lines?.map(newLineOf),
+    ...(lines && { lines: lines.map(newLineOf) }),
     hold: hold && (hold.hours === undefined ? {} : { seconds: secondsOf(hold.hours) }),
     settles,
     action,

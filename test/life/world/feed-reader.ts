@@ -29,7 +29,8 @@ export class FeedReader {
 
   private async readOn(client: ExtendedClient): Promise<void> {
     for (let remaining = 1; remaining > 0; ) {
-      const page = await client.readEvents({ after: this.cursor, book: this.book });
+      const { cursor: after, book } = this;
+      const page = await client.readEvents({ after, ...(book && { book }) });
       this.events.push(...page.events);
       this.cursor = page.cursor;
       remaining = page.remaining;
