@@ -16,7 +16,7 @@ async function open(shared?: ChartPart["shared"], options = {}) {
   const clock = { ms: Date.parse("2027-03-01T10:00:00Z") };
   const ledger = await openLedger(":memory:", { now: () => clock.ms, ...options });
   onTestFinished(() => ledger.close());
-  const books = await openBooks(ledger, { strict: true });
+  const books = await openBooks(ledger);
   await books.define({ zone: "UTC", currencies: { USD: 2 }, accounts, shared });
   /** "booked", or the refusal's code and account. */
   const post = (entry: NewEntry, key: string = randomUUID()) =>

@@ -36,7 +36,6 @@ async function open(shared?: ChartPart["shared"]) {
   const book = `surface${opened++}`;
   const books = await openBooks(withSender(Object.assign(send, direct), {}), {
     book,
-    strict: true,
   });
   await books.define({ zone: "UTC", currencies: { USD: 2, EUR: 2 }, accounts, shared });
   return { books, warnings, world, other: () => openBooks(ledger, { book }) };

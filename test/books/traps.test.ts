@@ -52,7 +52,7 @@ async function open(accounts: Accounts = usual) {
   };
   const chart = { zone: "UTC", currencies: { USD: 2, EUR: 2 }, inherit: true, accounts };
   const client = withSender(Object.assign(send, direct), {});
-  const books: Books = await openBooks(client, { book, chart, strict: true });
+  const books: Books = await openBooks(client, { book, chart });
   return {
     books,
     world,

@@ -90,6 +90,20 @@ test("post takes any entry from a file, and no option overrides it unseen", asyn
   expect(await change(`post deposit '${path}' --date=2024-03-01`)).toContain("2024-03-01 (held)");
 });
 
+test("a missing value in a file or a key books nothing", async () => {
+  const path = join(folder, "missing.json");
+  const lines = [line(ada, bob, 1)];
+  for (const [key, entry, message] of [
+    ["k", { reverses: "order", lines: null }, "lines in an entry must not be null"],
+    ["k", { hold: null, lines }, "hold in an entry must not be null"],
+    ["invoice-null", { lines }, "as if a value were missing"],
+  ] as const) {
+    writeFileSync(path, JSON.stringify(entry));
+    expect((await command(`post ${key} '${path}'`)).stderr).toContain(message);
+    expect(await books.entry(key)).toBeUndefined();
+  }
+});
+
 test("post names the accounts that it opens", async () => {
   const text = `post typo ${move("bank", "wallets:Ada", 1)} --amount='2 USD'`;
   expect(JSON.parse((await command(`${text} --dry-run --json`)).stdout).newAccounts).toEqual([
