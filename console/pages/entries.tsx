@@ -164,7 +164,7 @@ function Lines({ book, lines }: { book: Book; lines: readonly Line[] }) {
 }
 
 function Details({ book, entry }: { book: Book; entry: Entry }) {
-  const { action, remaining } = entry;
+  const { action, remaining, reversible, state } = entry;
   return (
     <>
       <Card title={linesTitle(entry)} aside={stateBadge(entry)}>
@@ -173,6 +173,11 @@ function Details({ book, entry }: { book: Book; entry: Entry }) {
       {remaining && entry.followers.length > 0 && (
         <Card title="Still held">
           <Lines book={book} lines={remaining} />
+        </Card>
+      )}
+      {reversible && state === "partly_reversed" && (
+        <Card title="Left to reverse">
+          <Lines book={book} lines={reversible} />
         </Card>
       )}
       <Card title="Details">

@@ -1,4 +1,4 @@
-/** A refund that was itself reversed: the refusal of a new one names the entry to reverse instead. */
+/** A refund that was reversed at format level 8 has given nothing back. The refusal of a new one names the entry to reverse instead. */
 import { expect, test } from "vitest";
 import { type Books, type NewEntry, openBooks, RequestError } from "../../src/books/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
@@ -17,7 +17,7 @@ const bounce = (amount: number, reverses: string) => ({
 const whole = { reverses: "order" };
 
 async function openOrder(entries: Record<string, NewEntry>) {
-  const shop = await openShop();
+  const shop = await openShop(":memory:", { levelMax: 8 });
   await shop.books.post("order", { lines: [line(ada, bob, 80), line(ada, fees, 5)] });
   for (const [key, entry] of Object.entries(entries)) await shop.books.post(key, entry);
   return shop;

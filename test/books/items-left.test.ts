@@ -34,7 +34,6 @@ const cases: [lines: string, changes: string[], left: string][] = [
   ["Lamp 30, Chair 40, Chair 40", ["Chair 50"], "Lamp 30, Chair 0, Chair 30"],
   ["Lamp 30, Chair 80", ["80"], "0, 30"],
   ["Lamp 30, Chair 80", ["Goodwill 10"], "20, 80"],
-  ["Lamp 30, Chair 80", ["Lamp 40"], "0, 70"],
   ["Lamp 30, Chair 80", ["Goodwill 0", "Chair 1"], "Lamp 30, Chair 79"],
   ["Lamp 30, Chair 80", ["10", "Chair 80"], "Lamp 20, Chair 0"],
   ["Lamp 30, Chair 80, Desk 50", ["Chair 80", "10"], "20, Chair 0, 50"],
@@ -52,26 +51,32 @@ const cases: [lines: string, changes: string[], left: string][] = [
   ["Room 10, Room 10, Spa 5", ["Room 15", "+Room 5"], "Room 5, Room 5, Spa 5"],
 ];
 
-test("a line counts for the item of its memo, and an unknown item loses its memo", async () => {
-  const { books } = await openShop();
-  for (const [at, [text, changes, left]] of cases.entries()) {
-    for (const isHold of changes.join().includes("+") ? [true] : [false, true]) {
-      const key = `${at}-${isHold}`;
-      const entry = { lines: linesOf(text), tags: { key }, ...(isHold && { hold: {} }) };
-      await books.post(key, entry);
-      for (const [index, change] of changes.entries())
-        await books.post(`${key}-${index}`, changeOf(key, isHold, change));
-      const shown = [
-        await books.entry(key),
-        await books.post(key, entry),
-        ...(await all(books.entries({ tags: { key } }))),
-        ...(await all(books.findEntries({ tags: { key } }))),
-      ];
-      expect(shown.map(textOf), `${text} after ${changes}`).toEqual(new Array(4).fill(left));
-      expect(shown[0]!.lines).toEqual(entry.lines);
+test.each([8, 9])(
+  "at level %i, a line counts for the item of its memo, and an unknown item loses its memo",
+  async (levelMax) => {
+    const { books } = await openShop(":memory:", { levelMax });
+    // Only level 8 books a line beyond its item.
+    const beyond: typeof cases =
+      levelMax === 8 ? [["Lamp 30, Chair 80", ["Lamp 40"], "0, 70"]] : [];
+    for (const [at, [text, changes, left]] of [...cases, ...beyond].entries()) {
+      for (const isHold of changes.join().includes("+") ? [true] : [false, true]) {
+        const key = `${at}-${isHold}`;
+        const entry = { lines: linesOf(text), tags: { key }, ...(isHold && { hold: {} }) };
+        await books.post(key, entry);
+        for (const [index, change] of changes.entries())
+          await books.post(`${key}-${index}`, changeOf(key, isHold, change));
+        const shown = [
+          await books.entry(key),
+          await books.post(key, entry),
+          ...(await all(books.entries({ tags: { key } }))),
+          ...(await all(books.findEntries({ tags: { key } }))),
+        ];
+        expect(shown.map(textOf), `${text} after ${changes}`).toEqual(new Array(4).fill(left));
+        expect(shown[0]!.lines).toEqual(entry.lines);
+      }
     }
-  }
-});
+  },
+);
 
 test("each pair of accounts and each moment has its own items", async () => {
   const { books } = await openShop();
@@ -112,16 +117,22 @@ test("no memo claims a wrong amount, and what is left can always be reversed", s
   }
 });
 
-test("followers are read only where items are in doubt, and share their requests", async () => {
-  const { books, world } = await watchedBooks((await openShop()).ledger);
-  const readsOf = async (key: string, text: string): Promise<[string, number]> => {
-    await books.post(key, { lines: linesOf(text) });
-    const entry = changeOf(key, false, "Chair 1");
-    await books.postMany(Array.from({ length: 1000 }, (_, at) => ({ key: key + at, entry })));
-    world.sent = [];
-    const left = textOf(await books.entry(key));
-    return [left, world.sent.filter((operation) => operation === Operation.readBook).length];
-  };
-  expect(await readsOf("one", "Chair 1500")).toEqual(["Chair 500", 2]);
-  expect(await readsOf("two", "Lamp 30, Chair 1500")).toEqual(["Lamp 30, Chair 500", 6]);
-});
+test.each([
+  [8, 6],
+  [9, 1],
+])(
+  "at level %i, followers are read only where items are in doubt, and share their requests",
+  async (levelMax, reads) => {
+    const { books, world } = await watchedBooks((await openShop(":memory:", { levelMax })).ledger);
+    const readsOf = async (key: string, text: string): Promise<[string, number]> => {
+      await books.post(key, { lines: linesOf(text) });
+      const entry = changeOf(key, false, "Chair 1");
+      await books.postMany(Array.from({ length: 1000 }, (_, at) => ({ key: key + at, entry })));
+      world.sent = [];
+      const left = textOf(await books.entry(key));
+      return [left, world.sent.filter((operation) => operation === Operation.readBook).length];
+    };
+    expect(await readsOf("one", "Chair 1500")).toEqual(["Chair 500", 2]);
+    expect(await readsOf("two", "Lamp 30, Chair 1500")).toEqual(["Lamp 30, Chair 500", reads]);
+  },
+);

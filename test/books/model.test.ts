@@ -1,7 +1,13 @@
 /** Random requests to books on the storage engine, with restarts. The ledger and the library must equal the model. */
 import { expect, test } from "vitest";
 import type { Books, List, Report, ReportKind } from "../../src/books/index.ts";
-import { branchSituations, idAt, sharedSituations, situations } from "../reference/books/books.ts";
+import {
+  branchSituations,
+  idAt,
+  refundSituations,
+  sharedSituations,
+  situations,
+} from "../reference/books/books.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
 import {
@@ -296,6 +302,27 @@ test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
     for (let steps = 1; steps < (missing().length > 0 ? 4000 : 600); steps += 1) {
       step(rig);
       if (steps % 200 === 0) rig.restart();
+    }
+    rig.compareAll();
+    expect(missing()).toEqual([]);
+  },
+);
+
+test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
+  "refunds add up from the raise to level 9 on, from seed %i",
+  sweep,
+  async (seed) => {
+    const rig = new Rig(seed, { twin: true, level: 8, shrunken: true });
+    const { seen } = rig.model;
+    createAccounts(rig, 1n, 2n);
+    for (let steps = 0; steps < 200; steps += 1) step(rig);
+    rig.raise(9);
+    const books = await libraryOn(rig);
+    const missing = () => refundSituations.filter((what) => !seen.has(what));
+    for (let steps = 1; steps <= (missing().length > 0 ? 3000 : 400); steps += 1) {
+      step(rig);
+      if (steps % 100 === 0) rig.restart();
+      if (steps % 40 === 0) await compareLibrary(rig, books, 1 + (5 * steps) / 40);
     }
     rig.compareAll();
     expect(missing()).toEqual([]);

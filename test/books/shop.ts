@@ -24,8 +24,8 @@ export const line = (debit: string, credit: string, amount: number | string) => 
 });
 
 /** Ada has 100 USD since 2024-01-10. */
-export async function openShop(path = ":memory:") {
-  const ledger = await openLedger(path);
+export async function openShop(path = ":memory:", options: { levelMax?: number } = {}) {
+  const ledger = await openLedger(path, options);
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger);
   await books.define(chart);

@@ -101,27 +101,12 @@ const ways: [string, (books: Books, entry: NewEntry) => Promise<unknown>][] = [
 const onParent =
   /^PACIOLI_LIMIT_ON_PARENT .* max of credit:acme binds nothing.* credit:acme:ada; .*`shared`/;
 const onNothing = /^PACIOLI_GUARD_ON_NOTHING .* guard on credit:Acme cannot apply/;
-const onBounce =
-  /^PACIOLI_REFUND_IGNORES_BOUNCE .*"trap" .* of "order".* reverse "bounce" \(80.00 USD\)$/;
 const card = { lines: [line("credit:acme:ada", "bank", 10)] };
 const misspelt = { ...card, expect: [{ account: "credit:Acme", max: "1 USD" }] };
-const refund = (amount: number, memo?: string) => ({
-  reverses: "order",
-  lines: [{ ...line("sales", "bank", amount), memo }],
-});
 
 async function oweBelow(books: Books): Promise<void> {
   await move(books, "bank", "sellers:bob", 100);
   await move(books, "sellers:bob:disputes", "bank", 30);
-}
-
-async function bounceChair(books: Books): Promise<void> {
-  const sell = (memo: string, amount: number) => ({ ...line("bank", "sales", amount), memo });
-  await books.post("order", {
-    lines: [sell("Chair", 80), sell("Table", 200), line("bank", "sellers:bob", 5)],
-  });
-  await books.post("chair", refund(80, "Chair"));
-  await books.post("bounce", { reverses: "chair" });
 }
 
 test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
@@ -132,7 +117,6 @@ test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
   for (const [prepare, entry, pattern] of [
     [limit, card, onParent],
     [async () => {}, misspelt, onNothing],
-    [bounceChair, refund(80, "Chair"), onBounce],
   ] as const) {
     const { books } = await open();
     await prepare(books);
@@ -194,34 +178,6 @@ test.each<[string, NewEntry, RegExp | null]>([
   await oweBelow(books);
   await books.post("trap", entry);
   await expectWarning(books, pattern);
-});
-
-test.each<[string, Record<string, NewEntry>, boolean]>([
-  ["of all that is left", { trap: { reverses: "order" } }, true],
-  ["without a memo", { trap: refund(80) }, true],
-  ["with a memo that names no item", { trap: refund(80, "Second try") }, true],
-  ["that another item follows", { trap: refund(80, "Chair"), table: refund(9, "Table") }, true],
-  ["of another item", { trap: refund(200, "Table") }, false],
-  [
-    "between other accounts",
-    { trap: { reverses: "order", lines: [line("sellers:bob", "bank", 5)] } },
-    false,
-  ],
-  [
-    "of the bounce, and then of the rest",
-    { again: { reverses: "bounce" }, trap: { reverses: "order" } },
-    false,
-  ],
-  [
-    "before a later bounce",
-    { again: { reverses: "bounce" }, trap: refund(9), late: { reverses: "again" } },
-    false,
-  ],
-])("a refund %s", async (_, entries, warns) => {
-  const { books } = await open();
-  await bounceChair(books);
-  for (const [key, entry] of Object.entries(entries)) await books.post(key, entry);
-  await expectWarning(books, warns ? onBounce : null);
 });
 
 test("a book warns once of a kind, a process once of a text, and our tools never", async () => {

@@ -76,7 +76,7 @@ export async function fill(books: Books, seed: number, round: 0 | 1): Promise<vo
     await books.post(key, entry).catch((error) => expect(error).toBeInstanceOf(Refused));
 }
 
-/** Orders whose refunds name an item by its memo, or fail to. */
+/** Orders whose refunds name an item by its memo, or fail to. Most refunds bounce, and some are made again. */
 function refundedItems(random: Prng): [string, NewEntry][] {
   const linesOf = (length: number, debit: string, credit: string, amountMax: number) =>
     Array.from({ length }, () => ({
@@ -88,6 +88,11 @@ function refundedItems(random: Prng): [string, NewEntry][] {
   return Array.from({ length: 20 }, (_, at): [string, NewEntry][] => [
     [`items${at}`, { lines: linesOf(4, "x:a", "x:b", 9) }],
     [`items${at}-back`, { reverses: `items${at}`, lines: linesOf(3, "x:b", "x:a", 5) }],
+    [
+      `items${at}-bounce`,
+      { reverses: `items${at}-back`, ...(at % 3 > 0 && { lines: linesOf(1, "x:a", "x:b", 3) }) },
+    ],
+    [`items${at}-again`, { reverses: `items${at}${["", "-bounce", "-none", "-none"][at % 4]}` }],
   ]).flat();
 }
 

@@ -579,7 +579,7 @@ test("a bug in a route is logged, and its caller learns no details", async () =>
   expect(logged.join("\n")).toContain('a request failed: "Error: a detail');
 });
 
-test("refunds name their item, and a refused one names the bounce to reverse", async () => {
+test("refunds name their item, and a bounce gives it back once", async () => {
   const { api, book } = await shop();
   const put = (key: string, entry: object) => api.put(`${book}/entries/${key}`, entry);
   const item = (memo: string, amount: number) => ({ ...line("bank", ada, amount), memo });
@@ -589,9 +589,14 @@ test("refunds name their item, and a refused one names the bounce to reverse", a
   const { reversible } = (await api.get(`${book}/entries/order`)).body;
   expect(reversible).toEqual([item("Lamp", 30), item("Chair", 0)]);
   await put("bounce", { reverses: "refund" });
-  expect((await put("again", refund)).body).toMatchObject({
+  expect((await api.get(`${book}/entries/order`)).body).toMatchObject({
+    state: "posted",
+    reversible: [item("Lamp", 30), item("Chair", 80)],
+  });
+  expect((await put("again", refund)).body).toMatchObject({ state: "posted" });
+  expect((await put("third", refund)).body).toMatchObject({
     code: "exceeds_original",
-    detail: expect.stringContaining('reverse "bounce" (80.00 USD) instead'),
+    detail: expect.stringContaining('for "Chair"; to go beyond an item, drop its memo'),
   });
 });
 

@@ -1,6 +1,6 @@
 /** Reads single entries, and gives all entries their true state. */
 import { type Content, checkReply } from "../../protocol/books/content.ts";
-import { leftBy, readEntry, skipRecord } from "../../protocol/books/decode.ts";
+import { finalLines, leftBy, readEntry, skipRecord } from "../../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../../protocol/books/entry.ts";
 import { EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
@@ -133,7 +133,9 @@ export async function correctStates(
     if (entry.reversible.every(({ amount }, index) => amount === lines[index]!.amount))
       entry.state = "posted";
   };
-  await Promise.all(entries.filter(({ state }) => state === "partly_reversed").map(correct));
+  const isOpen = ({ state, reversible }: Stated): boolean =>
+    state === "partly_reversed" && !finalLines.has(reversible!);
+  await Promise.all(entries.filter(isOpen).map(correct));
 }
 
 /** `correctStates`, and then the right items in `reversible` and `remaining`. */
@@ -147,7 +149,7 @@ export async function completeEntries(
   const targets = new Map<string, ItemsLeft>();
   for (const entry of entries) {
     const left = entry.reversible ?? entry.remaining;
-    if (left === undefined || entry.followers.length === 0) continue;
+    if (left === undefined || entry.followers.length === 0 || finalLines.has(left)) continue;
     if (entry.lines.every(({ memo }) => memo === undefined)) continue;
     const items = new ItemsLeft(entry, left, channel.chart!);
     if (!items.needsFollowers) continue;

@@ -1,7 +1,7 @@
 /**
  * Which *items* of an entry its reversals have left, or of a hold its parts. An item is the lines between two accounts
- * that have one memo. The ledger reads no memos: it takes from the lines between the same accounts in their order, so
- * only its sums are sure. Here a follower's line counts for the item that its memo names, if that item has so much. The
+ * that have one memo. For holds, and for reversals from before level 9, the ledger takes from the lines between the same
+ * accounts in their order, so only its sums are sure. As in ledger/books/items.ts, here a follower's line counts for the item that its memo names, if that item has so much. The
  * other lines count in the ledger's order.
  *
  * Invariants:

@@ -31,7 +31,7 @@ import { wideAt } from "../../protocol/books/integers.ts";
 import {
   type Position,
   type Query,
-  withSharedFlag,
+  withReaderFlags,
   writeQuery,
 } from "../../protocol/books/items.ts";
 import { chartAt, settingsAt, statedChartAt } from "../../protocol/books/records.ts";
@@ -385,7 +385,7 @@ export class Channel implements LaneOwner {
   async read(query: Query, limits: CallLimits | null = null): Promise<Page> {
     const { kind, limit = 1 } = query;
     const content = contentOf(bookLimits.entryBytes, (writer) =>
-      writeQuery(writer, withSharedFlag(query)),
+      writeQuery(writer, withReaderFlags(query)),
     )!;
     const operation = Operation.readBook;
     const rows = roomMax / readsMax;

@@ -5,10 +5,7 @@
 import type { KnownChart } from "../charts/known-chart.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 
-export type TrapCode =
-  | "PACIOLI_LIMIT_ON_PARENT"
-  | "PACIOLI_GUARD_ON_NOTHING"
-  | "PACIOLI_REFUND_IGNORES_BOUNCE";
+export type TrapCode = "PACIOLI_LIMIT_ON_PARENT" | "PACIOLI_GUARD_ON_NOTHING";
 
 export interface Doubt {
   readonly code: TrapCode;

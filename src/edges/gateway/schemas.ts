@@ -402,7 +402,8 @@ const entry = {
   remaining: optional(listOf(Line, { description: "Of an open hold: what it still holds." })),
   reversible: optional(
     listOf(Line, {
-      description: "Of a posted or partly reversed entry: what can still be reversed.",
+      description:
+        "Of a posted or partly reversed entry: what can still be reversed, with what bounces have given back.",
     }),
   ),
   followers: listOf(text("The key of an entry that settles or reverses it.")),

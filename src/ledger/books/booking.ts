@@ -21,6 +21,7 @@ import {
 } from "../../protocol/books/format.ts";
 import { listBits } from "../../protocol/books/marks.ts";
 import { settingsAt } from "../../protocol/books/records.ts";
+import { paddingOf, remaindersShift } from "../../protocol/books/remainders.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
 import { heldTotal, Total } from "./amounts.ts";
@@ -98,8 +99,10 @@ export class Booking {
     const { draft } = this;
     const { entry, link, moves } = draft;
     const left = link.leftWords + (link.renewed > 0 ? 1 : 0);
-    const derived = entry.has(linkFlags) ? moves.end - moves.at + left : 0;
-    let cells = cellsFor(recordHeadWords + entry.end - entry.at + posterWords + derived);
+    let words = recordHeadWords + entry.end - entry.at + posterWords;
+    if (entry.has(linkFlags)) words += moves.end - moves.at;
+    if (link.owners.length > 0) words += paddingOf(words) + link.remainders.at;
+    let cells = cellsFor(words + left);
     for (let place = 0; draft.opens > 0 && place < draft.count; place += 1) {
       if (!draft.isOpened(place)) continue;
       cells +=
@@ -209,9 +212,13 @@ export class Booking {
     if (entry.has(linkFlags)) {
       record.setRow(head.target, link.row);
       record.set(head.sequence, link.sequence);
-      record.set(head.detail, link.outcome);
+      record.set(head.detail, link.outcome | (link.owners.length << remaindersShift));
       record.copy(moves.memory.words, moves.at, moves.end - moves.at);
       if (link.renewed > 0) record.word(link.isForced ? 1 : 0);
+      if (link.owners.length > 0) {
+        record.zeros(paddingOf(record.at));
+        record.copy(link.remainders.memory.words, 0, link.remainders.at);
+      }
       record.copy(link.left, 0, link.leftWords);
     }
     const row = record.append(draft);

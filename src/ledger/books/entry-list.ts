@@ -10,13 +10,14 @@
  * - The reply has a result for every item of a list, or for none.
  * - Judging has reserved all rows and words of the reply that booking needs. Work counts only while judging.
  * - An accepted entry is accepted again. Entries depend on each other only through accounts, because no two have the same
- *   key or target, and a target was booked before the list. The search for a branch stops before the list's own records.
+ *   key or target or change the same entry, and a target was booked before the list. The search for a branch stops before
+ *   the list's own records.
  */
 import { assert } from "../../core/assert.ts";
 import { type Envelope, entryAt, itemEnd, itemSpan } from "../../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
 import { listBits, listMark, listSize } from "../../protocol/books/marks.ts";
-import type { Draft } from "./draft.ts";
+import type { Draft, Link } from "./draft.ts";
 import type { BookParts } from "./parts.ts";
 import { KeyPlaces } from "./places.ts";
 import { again } from "./room.ts";
@@ -67,6 +68,8 @@ export class EntryList {
   private isOutdated = false;
   private readonly keys = new KeyPlaces(bookLimits.listEntries);
   private readonly targets = new KeyPlaces(bookLimits.listEntries);
+  /** The rows of the entries that its reversals change. */
+  private readonly changed = new Set<number>();
 
   constructor(
     private readonly parts: BookParts,
@@ -114,6 +117,7 @@ export class EntryList {
     Object.assign(this.first, next);
     this.keys.clear(size);
     this.targets.clear(size);
+    this.changed.clear();
     return true;
   }
 
@@ -122,6 +126,19 @@ export class EntryList {
     const taken = isTarget ? this.targets : this.keys;
     const { count } = taken;
     return this.isBooking || taken.place(key, at) === count;
+  }
+
+  /** Whether an earlier entry of the list changes what is left of the entry in this row. */
+  changes(row: number): boolean {
+    return this.isJudging && this.changed.has(row);
+  }
+
+  /** Returns false if that is so for an entry that this link changes. */
+  claimChanges({ row, owners }: Link): boolean {
+    if (!this.isJudging) return true;
+    if (owners.some((owner) => this.changed.has(owner))) return false;
+    for (const each of [row, ...owners]) this.changed.add(each);
+    return true;
   }
 
   /**

@@ -4,7 +4,8 @@
  * open are its *parts*, and form a chain of their own.
  *
  * Each reversal or part stores what is left of every line of its target. The next one starts from there, so together
- * they never exceed it. A line takes from the target's lines between the same two accounts, in their order.
+ * they never exceed it. A line takes from the target's lines between the same two accounts, in their order. From
+ * level 9, refunds.ts adds what bounces give back and what memos name.
  */
 
 import { assert } from "../../core/assert.ts";
@@ -33,6 +34,7 @@ import type { Draft } from "./draft.ts";
 import { Chain, Domain, keyWords } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
 import { cellsFor, LoadedRecords } from "./records.ts";
+import { Refunds } from "./refunds.ts";
 
 const head = recordLayout.word;
 const noChain = { length: 0, row: none };
@@ -46,12 +48,14 @@ export class Links {
   private readonly reader = new WordReader();
   private readonly key = new Uint32Array(keyWords);
   private readonly amount = new Uint32Array(4);
+  private readonly refunds: Refunds;
 
   constructor(
     private readonly parts: BookParts,
     private readonly draft: Draft,
   ) {
     this.record = new LoadedRecords(parts.disk);
+    this.refunds = new Refunds(parts, draft);
   }
 
   *loadTarget(row: number): Work {
@@ -64,11 +68,14 @@ export class Links {
     copyWords(link.time, 0, record.memory.words, head.time, 2);
   }
 
-  /** Returns a `BookStatus`. With `ok`, the draft has its final movements, and their accounts are in memory. */
-  *resolve(row: number): Work<number> {
+  /**
+   * Returns a `BookStatus`. With `ok`, the draft has its final movements, and their accounts are in memory.
+   * @param isJudged - Its list has passed. The earlier entries of that list may since have changed a bounce below the target.
+   */
+  *resolve(row: number, isJudged: boolean): Work<number> {
     if (row === none) return BookStatus.entryNotFound;
     yield* this.loadTarget(row);
-    return yield* this.draft.entry.has(EntryFlag.settles) ? this.settle() : this.reverse();
+    return yield* this.draft.entry.has(EntryFlag.settles) ? this.settle() : this.reverse(isJudged);
   }
 
   private *settle(): Work<number> {
@@ -122,6 +129,7 @@ export class Links {
     this.writeAccounts();
     const status = this.changeLeft(entry.extensions.action);
     if (status !== BookStatus.ok) return status;
+    if (this.parts.netsRefunds && !(yield* this.refunds.partFits())) return BookStatus.exceedsHold;
     this.copyOwnLines();
     yield* this.finish();
     return BookStatus.ok;
@@ -147,15 +155,16 @@ export class Links {
     yield* this.finish();
   }
 
-  private *reverse(): Work<number> {
+  private *reverse(isJudged: boolean): Work<number> {
     const { entry, link } = this.draft;
-    const { index, loaded } = this.parts;
+    const { index, loaded, netsRefunds } = this.parts;
     const { target, left } = link;
     if (target.has(EntryFlag.hold) || target.onlyAdjusts || target.moves.lines === 0)
       return BookStatus.notPosted;
     const last = yield* index.endOfChain(Chain.followers, link.row);
-    yield* this.loadLeft(last.row, left);
-    if (last.row !== none && loaded.word(head.detail) === Outcome.reversed)
+    const owner = netsRefunds ? yield* this.refunds.openTarget(this.record, last.length > 0) : null;
+    if (owner === null) yield* this.loadLeft(last.row, left);
+    if (owner?.isReversed ?? (last.row !== none && loaded.word(head.detail) === Outcome.reversed))
       return BookStatus.alreadyReversed;
     for (let line = 0; line < target.moves.lines; line += 1) {
       const order = u128Compare(left, 4 * line, target.memory.words, target.moves.amountAt(line));
@@ -163,19 +172,22 @@ export class Links {
     }
     link.sequence = last.length + 1;
     link.leftWords = 4 * target.moves.lines;
+    const hasLines = entry.has(EntryFlag.hasLines);
+    if (link.sequence > (hasLines ? bookLimits.reversals : bookLimits.reversalsInAll))
+      return BookStatus.tooManyReversals;
     this.writeAccounts();
-    if (entry.has(EntryFlag.hasLines)) {
-      if (link.sequence > bookLimits.reversals) return BookStatus.tooManyReversals;
-      const status = this.changeLeft(Action.none);
-      if (status !== BookStatus.ok) return status;
-      this.copyOwnLines();
-    } else {
-      this.takeAll();
-    }
+    let status = hasLines && owner === null ? this.changeLeft(Action.none) : BookStatus.ok;
+    if (status !== BookStatus.ok) return status;
+    if (hasLines) this.copyOwnLines();
+    else this.takeAll();
+    yield* this.finish();
+    const searches = netsRefunds && !entry.has(EntryFlag.copied) && !isJudged;
+    if (searches && !hasLines && last.length > 0 && !(yield* this.refunds.takesAll()))
+      return BookStatus.exceedsOriginal;
+    if (owner !== null) status = yield* this.refunds.take(owner);
     const partly = left.subarray(0, link.leftWords).some((word) => word !== 0);
     link.outcome = partly ? Outcome.partlyReversed : Outcome.reversed;
-    yield* this.finish();
-    return BookStatus.ok;
+    return status;
   }
 
   /** Copies what the reversal or part in this row has left of each line, and keeps it loaded. With `none`, all is left. */

@@ -19,6 +19,7 @@ import {
 } from "../../protocol/books/format.ts";
 import { movedAccount, statementRow } from "../../protocol/books/items.ts";
 import { listBits } from "../../protocol/books/marks.ts";
+import { outcomeOf } from "../../protocol/books/remainders.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
@@ -40,6 +41,7 @@ import type { Page } from "./page.ts";
 import type { BookParts } from "./parts.ts";
 import { postingLayout, postingWords } from "./postings.ts";
 import { cellsFor, chunkRecords, type LoadedRecords } from "./records.ts";
+import { RemainderReads } from "./remainder-reads.ts";
 import { writeAsStated, writeForMerging } from "./shared/reads.ts";
 import { TermWalk } from "./term-walk.ts";
 
@@ -83,6 +85,7 @@ export class ListRecords {
   private readonly overdue = new Uint8Array(chunkRecords);
   private readonly holds: OpenHolds;
   private readonly gaps: NameGaps;
+  private readonly remainders: RemainderReads;
 
   /** @param follower - Memory for a record beside those of the chunk. */
   constructor(
@@ -95,6 +98,7 @@ export class ListRecords {
     this.postingWalks = [new TermWalk(disk, disk.books.postingTerms)];
     this.holds = new OpenHolds(parts, page, follower);
     this.gaps = new NameGaps(disk, page);
+    this.remainders = new RemainderReads(parts, page, follower);
   }
 
   /** Items: the whole record, and for an entry its followers. */
@@ -163,10 +167,12 @@ export class ListRecords {
     const { loaded, reply, disk, room } = this.parts;
     const { postings } = this;
     yield* loaded.load(row);
+    const recordAt = reply.at;
     reply.copy(loaded.memory.words, 0, loaded.word(head.words));
+    yield* this.remainders.renewLeft();
     room.spend(cellsFor(loaded.word(head.words)));
     if (this.mayHaveParts(0)) yield* this.writeParts(row, 0);
-    yield* this.writeFollowers(row);
+    yield* this.writeFollowers(row, recordAt);
     let next = loaded.row(head.postingsBefore);
     const chunkRows = disk.chunkRows(chunkRecords);
     for (
@@ -379,12 +385,13 @@ export class ListRecords {
       const followed = kind === ItemKind.listEntries && this.isFollowed(item);
       const mayHaveParts = kind === ItemKind.listEntries && this.mayHaveParts(item);
       if ((followed || mayHaveParts) && item > 0 && page.isTiredAfter(paidFor)) return item;
+      const recordAt = reply.at;
       if (kind === ItemKind.listNames) writeForMerging(this.parts, page, book, item);
       else if (loaded.word(head.kind, item) === RecordKind.chart)
         writeAsStated(this.parts, book, item);
       else reply.copy(loaded.memory.words, loaded.at[item]!, loaded.word(head.words, item));
       if (mayHaveParts) yield* this.writeParts(this.rows[item]!, item);
-      if (followed) yield* this.writeFollowers(this.rows[item]!);
+      if (followed) yield* this.writeFollowers(this.rows[item]!, recordAt);
       else reply.word(0);
       if (!page.keep()) return item;
     }
@@ -411,9 +418,13 @@ export class ListRecords {
     reply.copy(follower.memory.words, end - 4 * hold.moves.lines, 4 * hold.moves.lines);
   }
 
-  private *writeFollowers(row: number): Work {
+  /** @param recordAt - Where the reply has the entry's record. */
+  private *writeFollowers(row: number, recordAt: number): Work {
+    const { reply } = this.parts;
+    const followersAt = reply.at;
     yield* this.writeChain(Chain.followers, row);
-    this.parts.reply.word(0);
+    yield* this.remainders.complete(row, recordAt, followersAt);
+    reply.word(0);
   }
 
   /** Writes the outcome and key of each member. Returns the last one's row, or `none`. */
@@ -426,7 +437,7 @@ export class ListRecords {
       if (next === none || next >= this.page.cells) break;
       yield* follower.load(next, keyCells);
       room.spend(keyCells);
-      reply.word(follower.word(head.detail));
+      reply.word(outcomeOf(follower.word(head.detail)));
       reply.copyText(follower.memory.words, keyWord);
       last = next;
     }

@@ -64,6 +64,10 @@ export class BookParts {
     return this.disk.store.settings.level.marksEntries;
   }
 
+  get netsRefunds(): boolean {
+    return this.disk.store.settings.level.netsRefunds;
+  }
+
   get statesSides(): boolean {
     return this.disk.store.settings.level.statesSides;
   }

@@ -32,7 +32,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import { listBits } from "../../protocol/books/marks.ts";
+import { listBits, Mark } from "../../protocol/books/marks.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { bookAccountLayout, writeAccountKey, writeNameKey } from "./book-accounts.ts";
 import type { Booking } from "./booking.ts";
@@ -154,7 +154,7 @@ export class PostEntries {
       if (status === ok)
         status = this.existing === none ? this.admit(book, words[at]!) : yield* this.compare();
       const linked = draft.entry.has(linkFlags);
-      if (status === ok && linked) status = yield* this.links.resolve(this.target);
+      if (status === ok && linked) status = yield* this.resolveLink();
       if (status === ok && this.branches.areNeeded) status = yield* this.branches.run(book);
       if (status === ok) {
         assert(this.existing === none, "a key is booked once");
@@ -179,6 +179,13 @@ export class PostEntries {
       }
       if (list.isOpen) list.pass();
     } while (this.hasNext && !this.isForKernel);
+  }
+
+  private *resolveLink(): Work<number> {
+    const { list, target } = this;
+    if (list.changes(target)) return BookStatus.malformed;
+    const status = yield* this.links.resolve(target, list.isBooking);
+    return status !== ok || list.claimChanges(this.draft.link) ? status : BookStatus.malformed;
   }
 
   /** Ends the request early: see `EntryList.stop`. */
@@ -323,6 +330,7 @@ export class PostEntries {
     if (entry.has(EntryFlag.extended) && !extendsEntries) return false;
     if (entry.isMarked && !marksEntries) return false;
     if (entry.marksSides && !this.parts.statesSides) return false;
+    if ((entry.marks & Mark.nets) !== 0 && !this.parts.netsRefunds) return false;
     if (words[at] === ItemKind.entryBy && !(extendsEntries && envelope.hasSoundPoster(at)))
       return false;
     // Padding must not hide a link, for which the item's span is longer.

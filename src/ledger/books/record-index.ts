@@ -5,7 +5,7 @@
  * Invariants:
  * - A unique key is added only after a lookup has shown it to be absent.
  * - A cell has at most one unique key. A record with two has the second on its second cell: that of a follower, a part
- *   or a freeze.
+ *   or a freeze. Each remainder of a reversal has one on its own first cell.
  * - Cuts count rows, so terms must not outgrow them. Only an account with a line has terms, at most ten for its posting.
  */
 
@@ -15,6 +15,7 @@ import { colon, EntryView, movedAccountsMax } from "../../protocol/books/entry.t
 import { itemsMax } from "../../protocol/books/envelope.ts";
 import {
   bookLimits,
+  cellWords,
   EntryFlag,
   linkFlags,
   RecordKind,
@@ -22,6 +23,7 @@ import {
   recordLayout,
 } from "../../protocol/books/format.ts";
 import { settingsAt } from "../../protocol/books/records.ts";
+import { remainderHead, remaindersAt, remaindersShift } from "../../protocol/books/remainders.ts";
 import { allocateWords, textWords, type Words, WordWriter } from "../../protocol/books/words.ts";
 import { timestampHighMax } from "../../protocol/records.ts";
 import type { Recycler } from "../indexes/recycler.ts";
@@ -62,7 +64,9 @@ export interface ChainEnd {
 
 /** Some chains have their keys on the second cell of a record. */
 const recordOfKey = (chain: number, row: number): number =>
-  row !== none && (chain === Chain.followers || chain >= Chain.parts) ? row - 1 : row;
+  row !== none && (chain === Chain.followers || chain === Chain.parts || chain === Chain.freezes)
+    ? row - 1
+    : row;
 
 /** Chains have no gaps, so doubling and halving find the end. */
 class EndSearch implements ChainEnd {
@@ -251,6 +255,7 @@ export class RecordIndex {
       const target = u64ReadNumber(words, at + head.target);
       const chain = entry.extensions.isPart ? Chain.parts : Chain.followers;
       this.addToChain(row + 1, chain, target, words[at + head.sequence]!);
+      if (words[at + head.detail]! >>> remaindersShift > 0) this.addRemainders(words, at);
     }
     if (isExpiry) return;
     const { moves } = entry;
@@ -274,6 +279,14 @@ export class RecordIndex {
       const keys = known?.accountKeys ?? hash.of(book, Domain.name, memory, nameAt);
       this.addTerm(termOf(List.entries, keys, known === null ? 0 : account * keyWords));
       this.addAncestors(List.entries, memory, nameAt);
+    }
+  }
+
+  private addRemainders(words: Uint32Array, at: number): void {
+    for (const from of remaindersAt(words, at, this.entry.moves.end)) {
+      const owner = u64ReadNumber(words, from + remainderHead.owner);
+      const sequence = words[from + remainderHead.sequence]!;
+      this.addToChain(this.row + (from - at) / cellWords, Chain.remainders, owner, sequence);
     }
   }
 

@@ -24,14 +24,20 @@ export function detailsOf({ extensions, memory }: EntryView): Pick<NewEntry, "ac
   };
 }
 
-/** Adds the memos to the lines. The ledger has not checked them, so what is no memo is left out. */
-export function withMemos({ extensions, memory }: EntryView, lines: Line[]): Line[] {
-  if (extensions.lineMemosAt === absent) return lines;
+/** For so many lines, or none. The ledger has not checked them, so what is no memo counts as "". */
+export function lineMemosOf({ extensions, memory }: EntryView, lines: number): string[] {
+  if (extensions.lineMemosAt === absent) return [];
   const reader = new WordReader().open(memory, extensions.lineMemosAt, extensions.lineMemosEnd);
-  for (const line of lines) {
+  return Array.from({ length: lines }, () => {
     const at = reader.text(bookLimits.memoBytes);
-    if (reader.sound && memory.words[at] !== 0) line.memo = textAt(memory, at);
-  }
+    return reader.sound ? textAt(memory, at) : "";
+  });
+}
+
+export function withMemos(entry: EntryView, lines: Line[]): Line[] {
+  if (entry.extensions.lineMemosAt === absent) return lines;
+  for (const [at, memo] of lineMemosOf(entry, lines.length).entries())
+    if (memo !== "") lines[at]!.memo = memo;
   return lines;
 }
 

@@ -21,6 +21,16 @@ import { unitsAt, wideAt } from "./integers.ts";
 import { bookedHead, movedAccount, placeShift } from "./items.ts";
 import { expectMarks, listPosition, listSize } from "./marks.ts";
 import { accountNameAt, posterAt, settingsAt, statedChartAt } from "./records.ts";
+import {
+  leftAt,
+  ownerKeyAt,
+  remainderHead,
+  remainderLine,
+  remainderLineAt,
+  remaindersAt,
+  remaindersShift,
+  unknownItem,
+} from "./remainders.ts";
 import type { Currency } from "./texts.ts";
 import {
   dayText,
@@ -37,6 +47,7 @@ import type {
   Entry,
   EntryState,
   Expectation,
+  Left,
   Line,
   Moment,
   NewEntry,
@@ -254,7 +265,12 @@ function recordedAt(memory: Words, at: number): Recorded {
   };
 }
 
-/** Reads an entry's record and its followers. Only its last reversal knows what is `reversible`: see `leftBy`. */
+/** The lists in `reversible` that the ledger has worked out. For any other, only the last reversal knows: see `leftBy`. */
+export const finalLines = new WeakSet<readonly Line[]>();
+/** The reversals that have remainders (remainders.ts). */
+export const nettingEntries = new WeakSet<Entry>();
+
+/** Reads an entry's record and its followers. */
 export function readEntry(reader: WordReader, chart: Currencies): Entry {
   const { memory } = reader;
   const at = skipRecord(reader);
@@ -265,9 +281,15 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
     namesOf(view.moves),
     chart,
   );
+  if (memory.words[at + head.detail]! >>> remaindersShift > 0) nettingEntries.add(entry);
   for (let outcome = reader.word(leftMark); outcome !== 0; outcome = reader.word(leftMark)) {
     if (outcome === leftMark) {
-      readRemaining(reader, entry.remaining ?? [], chart);
+      const { lines, remaining, reversible } = entry;
+      readLeft(reader, remaining ?? reversible ?? [], chart);
+      if (reversible === undefined) continue;
+      finalLines.add(reversible);
+      if (reversible.every(({ amount }, line) => amount === lines[line]!.amount))
+        entry.state = "posted";
       continue;
     }
     const key = textAt(memory, reader.text(bookLimits.keyBytes));
@@ -281,13 +303,14 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
   return entry;
 }
 
-function readRemaining(reader: WordReader, lines: readonly Line[], chart: Currencies): void {
+function readLeft(reader: WordReader, lines: readonly Line[], chart: Currencies): void {
   const { moves } = view;
   const at = reader.skip(4 * moves.lines);
   checkReply(reader.sound);
   for (const [index, line] of lines.entries()) {
     const currency = chart.numbered(moves.currency(moves.debit(index)));
-    line.amount = moneyText(unitsAt(reader.memory.words, at + 4 * index), currency);
+    line.amount = moneyText(leftAt(reader.memory.words, at + 4 * index), currency);
+    if ((reader.memory.words[at + 4 * index + 3]! & unknownItem) !== 0) delete line.memo;
   }
 }
 
@@ -348,5 +371,19 @@ export function recordAt(memory: Words, at: number, chart: Currencies): BookReco
   const key = textAt(memory, view.keyAt);
   if (isUndone(view)) return { type: "entry", ...recorded, key, entry, date, lines, undone: true };
   addDetails(entry, names, chart);
-  return { type: "entry", ...recorded, key, entry, date, lines };
+  const left = remaindersAt(words, at, view.moves.end).map((from) => leftIn(memory, from, chart));
+  return { type: "entry", ...recorded, key, entry, date, lines, ...(left.length > 0 && { left }) };
+}
+
+/** Of the remainder at memory.words[at]. */
+function leftIn(memory: Words, at: number, chart: Currencies): Left {
+  const { words } = memory;
+  const length = words[at + remainderHead.lines]!;
+  checkReply(length <= bookLimits.lines && remainderLineAt(at, length) < words.length);
+  const amounts = Array.from({ length }, (_, line) => {
+    const from = remainderLineAt(at, line);
+    const currency = chart.numbered(words[from + remainderLine.currency]!);
+    return moneyText(leftAt(words, from + remainderLine.left), currency);
+  });
+  return { key: ownerKeyAt(memory, at), amounts };
 }

@@ -41,7 +41,7 @@ export const movedAccountsMax = 2 * bookLimits.accounts;
 
 export const colon = 0x3a;
 const flagBits = 2 * EntryFlag.forces - 1;
-const markBits = listBits | Mark.onBranches | Mark.unguarded | Mark.onSides;
+const markBits = listBits | Mark.onBranches | Mark.unguarded | Mark.onSides | Mark.nets;
 const asterisk = 0x2a;
 const space = 0x20;
 
@@ -331,6 +331,8 @@ export class EntryView {
   private marksFit(): boolean {
     const { marks, extensions, moves } = this;
     if ((marks & ~markBits) !== 0) return false;
+    if ((marks & Mark.nets) !== 0 && !(this.has(EntryFlag.copied) && this.has(EntryFlag.reverses)))
+      return false;
     const marksGuards = this.branches > 0 || this.marksSides;
     if ((marks & Mark.unguarded) !== 0 && (!this.has(EntryFlag.copied) || marksGuards))
       return false;

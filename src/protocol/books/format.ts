@@ -36,8 +36,15 @@ export const bookLimits = {
   entryBytes: 131_072,
   settingsBytes: 32_768,
   chartBytes: 524_288,
-  /** Partial reversals of one entry. The rest can always be reversed. */
+  /** Reversals of one entry, after which only its whole rest can be reversed. */
   reversals: 1000,
+  /** With those of the whole rest, which can be repeated after each bounce. A read must have room for all their keys. */
+  reversalsInAll: 1100,
+  /** The entries whose amounts one reversal changes, and their lines together. See remainders.ts. */
+  changedEntries: 100,
+  changedLines: 4000,
+  /** The later reversals in which a reversal without lines looks for a bounce that has given nothing back. */
+  searchedReversals: 2000,
   /** Entries that change one hold and leave it open. It can always be ended. */
   parts: 1000,
   /** Accounts in an entry's `force`. */
@@ -208,7 +215,7 @@ export const Outcome = {
   adjusted: 6,
 } as const;
 
-/** In a list of followers, after a hold's last part: what is left of each line follows in place of a key. */
+/** In a list of followers, after a hold's last part or with `QueryFlag.left` after the last reversal: what is left of each line follows in place of a key. */
 export const leftMark = 7;
 
 /** The start of a stored record. Its content follows as the client sent it, then the poster, then what was derived. */
@@ -222,7 +229,7 @@ export const recordLayout = defineLayout("Record", 64, [
   /** The row of the record that this one follows, and its number among those that do, from 1. */
   ["target", 8],
   ["sequence", 4],
-  /** An entry's `Outcome`, or an account's currency. For settings, see ledger/books/frozen-branches.ts. */
+  /** An entry's `Outcome`, or an account's currency. See also remainders.ts and ledger/books/frozen-branches.ts. */
   ["detail", 4],
   /** The row of an entry's first line among the transfers, or of a part's first pending one. An account's own row. */
   ["row", 8],
@@ -247,6 +254,8 @@ export const QueryFlag = {
   exact: 2,
   /** `listEntries` with `changedThrough`: also the holds whose deadline the moment has reached. */
   overdue: 2,
+  /** `readEntry`, and any other `listEntries`: the reader takes what reversals have left from the list of followers. */
+  left: 2,
   /** All lists but `listTotals`: backwards. `from` is then the latest day, and `through` the earliest. */
   newest: 4,
 } as const;

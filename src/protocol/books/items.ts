@@ -100,10 +100,13 @@ const mergedKinds: readonly number[] = [
   ItemKind.listNames,
 ];
 
-/** For a reader that knows the fields `shared` and `branch` of charts and settings. */
-export function withSharedFlag(query: Query): Query {
-  if (!mergedKinds.includes(query.kind)) return query;
-  return { ...query, flags: (query.flags ?? 0) | QueryFlag.shared | QueryFlag.branch };
+/** For a reader that knows the fields `shared` and `branch`, and what reversals have left among the followers. */
+export function withReaderFlags(query: Query): Query {
+  const { kind, flags = 0, changedThrough = 0 } = query;
+  if (mergedKinds.includes(kind))
+    return { ...query, flags: flags | QueryFlag.shared | QueryFlag.branch };
+  const hasFollowers = kind === ItemKind.readEntry || kind === ItemKind.listEntries;
+  return hasFollowers && changedThrough === 0 ? { ...query, flags: flags | QueryFlag.left } : query;
 }
 
 export function writeQuery(writer: WordWriter, query: Query): void {

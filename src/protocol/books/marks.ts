@@ -15,6 +15,8 @@ export const Mark = {
   unguarded: 256,
   /** From level 7, with `onBranches`: a line's branch counts on the side that the extension `sides` gives that line. */
   onSides: 512,
+  /** From level 9, only for the copy of a reversal: its original had remainders (remainders.ts), and so it gets them. */
+  nets: 1024,
 } as const;
 
 /** In an expectation's flags. */

@@ -167,8 +167,8 @@ export interface Entry<N extends Names = Names> extends NewEntry<N>, Recorded {
   /** Of an open hold: what it still holds of each line. Its memos are as in `reversible`. */
   remaining?: Line<N>[];
   /**
-   * Of a posted or partly reversed entry: what can still be reversed of each line. Debit and credit are the line's. A
-   * line has lost its memo if the reversals do not say how much of it came back.
+   * Of a posted or partly reversed entry: what can still be reversed of each line, including what bounces have given
+   * back. Debit and credit are the line's. A line has lost its memo if the reversals do not say how much of it came back.
    */
   reversible?: Line<N>[];
 }
@@ -204,6 +204,14 @@ export interface ListPlace {
   size: number;
 }
 
+/** What a reversal has left to reverse of an entry that it changed. */
+export interface Left<N extends Names = Names> {
+  /** The key of that entry. */
+  key: string;
+  /** One for each of its lines. */
+  amounts: Money<N>[];
+}
+
 /** One change of a book. `list` is that of an entry, and of the first uses of accounts that precede it. */
 export type BookRecord<N extends Names = Names> = Recorded & { list?: ListPlace } & (
     | { type: "chart"; chart: Chart }
@@ -212,8 +220,17 @@ export type BookRecord<N extends Names = Names> = Recorded & { list?: ListPlace 
     | { type: "account"; account: AccountName<N>; currency: CurrencyCode<N> }
     /**
      * `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. With `undone`,
-     * an undo has left only its key and date.
+     * an undo has left only its key and date. A reversal has `left` if it is a bounce or deeper, or if its target has items or has had a
+     * bounce: first for its target, then for the entry that the target reverses, and so on.
      */
-    | { type: "entry"; key: string; entry: NewEntry<N>; date: Day; lines: Line<N>[]; undone?: true }
+    | {
+        type: "entry";
+        key: string;
+        entry: NewEntry<N>;
+        date: Day;
+        lines: Line<N>[];
+        undone?: true;
+        left?: Left<N>[];
+      }
     | { type: "expiry"; key: string }
   );

@@ -1,4 +1,4 @@
-/** What is left of an entry. The ledger calls it reversed for ever, even if its reversal was reversed in turn. */
+/** What is left of an entry. The ledger still calls it reversed if its reversal was reversed in turn before format level 9. */
 import type { Books } from "../../books/types.ts";
 import { unitsOf } from "../../formats/sheets/sheets.ts";
 import type { Entry } from "../../protocol/books/values.ts";

@@ -41,6 +41,10 @@ export interface Entry {
   state: string;
   /** Of each line, what no reversal has taken back, or what a hold still holds. */
   left: number[];
+  /** It is a reversal that has changed more than its target. */
+  readonly nets?: boolean;
+  /** Such a reversal has changed it. */
+  isNetted?: boolean;
   /** Of the accounts that it has moved, right after it. By name, space, currency. */
   readonly balances: Balances;
 }
@@ -144,12 +148,18 @@ export class Book {
     const plan = this.plan(post);
     if (typeof plan === "string") return { status: plan };
     const { target } = plan;
+    const above = post.reverses === undefined ? [] : this.changesAbove(post, plan);
+    if (above.some(({ left }) => left === null)) return { status: "exceeds_original" };
+    const takesAll = post.reverses !== undefined && post.lines === undefined && !post.copied;
+    if (!post.isOfLevel8 && takesAll && this.hasOldBounce(post.reverses!))
+      return { status: "exceeds_original" };
+    const nets = above.length > 0;
     const released = post.settles === undefined ? [] : linesLeft(target!);
     const lines = this.workOut(post, plan.lines, released);
     const passes = (name: string, setting: "limits" | "frozen"): boolean =>
       post.force?.account === name && post.force.past.includes(setting);
     const isFrozen = (name: string) => this.isFrozen(name) && !passes(name, "frozen");
-    const moving = lines.filter(({ amount }) => amount > 0 || post.freezesZero);
+    const moving = lines.filter(({ amount }) => amount > 0 || post.isOfLevel8);
     if (!releases && moving.some(({ debit, credit }) => isFrozen(debit) || isFrozen(credit)))
       return { status: "account_frozen" };
     if (!post.copied && plan.lines.some((line) => this.raisesItsBranch(line)))
@@ -174,6 +184,12 @@ export class Book {
       target.state = plan.state!;
       target.left = plan.left ?? target.left;
     }
+    if (nets) target!.isNetted = true;
+    for (const { entry, left } of above) {
+      const isWhole = entry.lines.every(({ amount }, at) => amount === left![at]);
+      const state = !left!.some(Boolean) ? "reversed" : isWhole ? "posted" : "partly_reversed";
+      Object.assign(entry, { left, state, isNetted: true });
+    }
     const deadline = post.hold?.hours === undefined ? undefined : hour + post.hold.hours;
     const state = post.hold ? "held" : adjusts ? "adjusted" : "posted";
     // Only a release gets here with a locked day. No life locks today.
@@ -181,9 +197,50 @@ export class Book {
     const date = isMoved ? dayAfter(this.lockedThrough) : post.date;
     this.entries.set(post.key, {
       post: { ...post, date },
+      nets,
       ...booked(lines, deadline, state, after),
     });
-    return { ...ok, moved: [linesText(lines)], date, lines, verdict };
+    return { ...ok, moved: [linesText(lines)], date, lines, verdict, nets };
+  }
+
+  /** Whether a bounce below the entry has given nothing back, and can still be reversed. */
+  private hasOldBounce(key: string, isBounce = false): boolean {
+    return [...this.entries].some(
+      ([own, { post, nets, left }]) =>
+        post?.reverses === key &&
+        !nets &&
+        ((isBounce && left.some(Boolean)) || this.hasOldBounce(own, !isBounce)),
+    );
+  }
+
+  /** From level 9, a bounce gives back to the original, and its reversal takes again. `left` is null if that is too much. */
+  private changesAbove(post: Post, { target, lines }: Plan) {
+    const changes: { entry: Entry; left: number[] | null }[] = [];
+    let passesOn =
+      !post.isOfLevel8 && Boolean(!post.copied || post.nets || target!.nets || target!.isNetted);
+    for (let below = target!; passesOn && below.post!.reverses !== undefined; ) {
+      const entry = this.entries.get(below.post!.reverses)!;
+      const givesBack = changes.length % 2 === 0;
+      const moved = lines.map((line) =>
+        givesBack
+          ? { ...line, amount: -line.amount }
+          : { ...line, debit: line.credit, credit: line.debit },
+      );
+      const taken = [
+        ...entry.lines.map((line, at) => ({ ...line, amount: line.amount - entry.left[at]! })),
+        ...moved,
+      ];
+      const sums = entry.lines
+        .filter((line, at) => entry.lines.findIndex((one) => isSamePair(one, line)) === at)
+        .map((line) => ({
+          ...line,
+          amount: taken.reduce((sum, one) => sum + (isSamePair(one, line) ? one.amount : 0), 0),
+        }));
+      changes.push({ entry, left: leftAfter(entry.lines, sums) });
+      passesOn = below.nets === true;
+      below = entry;
+    }
+    return changes;
   }
 
   private raisesItsBranch(line: AskedLine): boolean {

@@ -128,8 +128,10 @@ export interface Post {
   readonly lines?: readonly AskedLine[];
   /** A tool has made it book the amounts in its lines, whatever they ask for, and keep its date. */
   readonly copied?: boolean;
-  /** It was sent at format level 8, where a freeze also refuses a line of zero. */
-  readonly freezesZero?: boolean;
+  /** It was sent at format level 8, where a freeze also refuses a line of zero, and a bounce gives nothing back. */
+  readonly isOfLevel8?: boolean;
+  /** It copies a bounce that has given its amount back. */
+  readonly nets?: boolean;
   readonly hold?: { readonly hours?: number };
   readonly settles?: string;
   readonly action?: "capture" | "release" | "capture-part" | "release-part" | "increase";
@@ -174,10 +176,11 @@ export function byList<Item>(items: readonly Item[], eventOf: (item: Item) => Ev
 }
 
 /** What a tool must post for an entry: its date, its amounts and the side of its bound are those that it had got. */
-export function asBooked(post: Post, { date, lines: booked, verdict }: Outcome): Post {
+export function asBooked(post: Post, { date, lines: booked, verdict, nets }: Outcome): Post {
   const lines = post.lines?.map((line, at) => ({ ...line, amount: booked![at]!.amount }));
   const bound = post.bound && { ...post.bound, hadSide: verdict!.side };
-  return { ...post, ...(lines && { lines }), ...(bound && { bound }), date: date!, copied: true };
+  const kept = { ...(lines && { lines }), ...(bound && { bound }), ...(nets && { nets }) };
+  return { ...post, ...kept, date: date!, copied: true };
 }
 
 export type Transfers = { readonly kind: "transfers"; readonly chain: readonly Transfer[] };
@@ -214,6 +217,8 @@ export interface Outcome {
   readonly lines?: readonly Line[];
   /** Of an entry's bound, unless something else has refused it before. */
   readonly verdict?: Verdict | undefined;
+  /** It is a reversal that has changed more than its target. */
+  readonly nets?: boolean;
   /** A shared limit has refused it. */
   readonly bySum?: boolean;
   /** False if a book accepts the call without a new record. */
@@ -257,7 +262,7 @@ export function atLevel<Event extends { readonly kind: string }>(
   event: Event,
   level: number,
 ): Event {
-  return event.kind === "post" ? { ...event, freezesZero: level < 9 } : event;
+  return event.kind === "post" ? { ...event, isOfLevel8: level < 9 } : event;
 }
 
 export function settingsFact(name: string, settings: Settings): string {

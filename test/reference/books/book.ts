@@ -54,6 +54,18 @@ export interface Resolved extends Movements {
   readonly released: Line[];
   /** What a reversal or a part leaves of each line of its target. */
   readonly left: bigint[];
+  /** Of a reversal that nets: one for each entry that it changes, from its target upwards. */
+  readonly remainders?: readonly Remainder[];
+}
+
+/** What reversals have left of an entry (docs/protocol/books.md §12). */
+export interface Remainder {
+  readonly owner: Booked;
+  /** By line. */
+  readonly left: readonly bigint[];
+  readonly named: readonly bigint[];
+  readonly unknown: readonly boolean[];
+  readonly hasBounced: boolean;
 }
 
 export interface Booked extends Stored, Resolved {
@@ -62,6 +74,8 @@ export interface Booked extends Stored, Resolved {
   readonly level: number;
   readonly followers: Booked[];
   readonly parts: Booked[];
+  /** Its own remainders, each with the first moment that sees it. */
+  readonly rests: (Remainder & { readonly since: bigint })[];
   /** The totals of its accounts right after it, as replies have them. */
   readonly totals: number[];
 }

@@ -27,6 +27,7 @@ import {
   type Stored,
   settlesForced,
 } from "./book.ts";
+import { encodeRemainder, requireNetRefunds } from "./refunds.ts";
 import { sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
@@ -174,11 +175,23 @@ export const branchSituations = [
   "exact line above other accounts",
 ] as const;
 
+export const refundSituations = [
+  "bounce gives back",
+  "bounce is taken again",
+  "refund after a bounce",
+  "refused above its target",
+  "refused by an item",
+  "refused as short",
+  "reversal of an old bounce",
+  "list changes an entry twice",
+] as const;
+
 type Situation = (
   | typeof situations
   | typeof bundleSituations
   | typeof sharedSituations
   | typeof branchSituations
+  | typeof refundSituations
 )[number];
 
 /** What booking an entry would do. */
@@ -189,15 +202,21 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
   const posted = new Set(accountsOf(postedBy(resolved)));
   const mark =
     outcome === "adjusted" ? [+(settlesForced(resolved) || entry.forces.length > 0)] : [];
+  const { remainders = [] } = resolved;
+  const content = encodeEntry(unmarked(entry));
+  const moves = target ? encodeMovements(resolved) : [];
+  const padding = -sizeOf({ kind: "entry", content, poster, derived: moves }) & 31;
+  const rests = remainders.flatMap((one) => encodeRemainder(one, one.owner.rests.length + 1));
+  const zeros = new Array<number>(rests.length > 0 ? padding : 0).fill(0);
   const record: NewRecord = {
     kind: outcome === "expired" ? "expiry" : "entry",
-    content: encodeEntry(unmarked(entry)),
+    content,
     poster,
     day,
     target,
-    derived: target ? encodeMovements(resolved).concat(mark, amounts(...left)) : [],
+    derived: target ? moves.concat(mark, zeros, rests, amounts(...left)) : [],
     sequence: target ? chainOf(target, resolved).length + 1 : 0,
-    detail: outcomes.indexOf(outcome),
+    detail: outcomes.indexOf(outcome) + 65_536 * remainders.length,
     postings: moved.length,
   };
   return {
@@ -306,6 +325,7 @@ export class ReferenceBooks {
       level: this.level,
       followers: [],
       parts: [],
+      rests: [],
       ...this.store(book, when, plan.record),
       ...resolved,
     };
@@ -333,12 +353,19 @@ export class ReferenceBooks {
     this.addTransfers(booked);
     if (target && !isPart(entry)) this.openHolds.delete(target);
     if (target) chainOf(target, resolved).push(booked);
+    for (const one of resolved.remainders ?? []) one.owner.rests.push({ since, ...one });
+    if (entry.reverses) requireNetRefunds(booked);
     this.booked.push(booked);
     this.countBooked(booked);
   }
 
-  private countBooked({ book, accounts, entry, target, outcome }: Booked): void {
+  private countBooked({ book, accounts, entry, target, outcome, remainders = [] }: Booked): void {
     this.count(outcome);
+    if (remainders.length > 1) this.count("bounce gives back");
+    if (remainders.length > 2) this.count("bounce is taken again");
+    if (remainders.at(-1)?.owner.entry.reverses) this.count("reversal of an old bounce");
+    if (entry.reverses && target!.followers.some((one) => one.rests.length > 0))
+      this.count("refund after a bounce");
     if (outcome === "expired" && sumsAbove(book, accounts).length > 0)
       this.count("expiry in a sum");
     if (outcome === "expired" && book.limitedAbove(accounts).length > 0)

@@ -5,6 +5,7 @@
 import { type Book, isUnder, namedBy, type Resolved } from "./book.ts";
 import { type Plan, planOf, type ReferenceBooks } from "./books.ts";
 import { Branch, branchAccountsMax, branchesOf, ownBranchOfLine } from "./branches.ts";
+import { changedBy, nets, partFault, reverseNet, shortFault } from "./refunds.ts";
 import { idsAreFree, type Room } from "./room.ts";
 import {
   dateFault,
@@ -126,6 +127,7 @@ export class Posts {
       books.count("extended below level 5");
     else if (books.level < 6 && isMarked(entry)) books.count("marked below level 6");
     else if (books.level < 7 && marksSides(entry)) books.count("side below level 7");
+    else if (books.level < 9 && entry.nets) return member;
     else return { ...member, entry, poster };
     return member;
   }
@@ -197,7 +199,7 @@ export class Posts {
     const { time } = member;
     const entry = member.entry!;
     if (request.chartVersion !== book.charts.length) return bare("outdated");
-    const decided = room.work > 0 ? this.decide(entry, member) : null;
+    const decided = room.work > 0 ? this.decide(entry, member, plans) : null;
     if (decided !== null && "status" in decided) return this.refuse(entry, decided);
     if (decided === null || !room.fits(...plans, decided))
       return this.hasWholeRoom ? this.refuse(entry, { status: "too_large" }) : null;
@@ -211,14 +213,24 @@ export class Posts {
     return { status: "ok", content: wide(time).concat(day, moves, totals) };
   }
 
+  private refuseSecondChange(): Refusal {
+    this.books.count("list changes an entry twice");
+    return { status: "malformed" };
+  }
+
   private refuse({ date }: Entry, { status, about }: Refusal): Result {
+    if (status === "malformed") return bare(status);
     const detail = about
       ? [about.line + 1, ...amounts(...about.figures), ...encodeAccount(about.account)]
       : [0];
     return { status, content: [date || this.request.today, this.book.lockedThrough, ...detail] };
   }
 
-  private decide(entry: Entry, { kind, time, poster }: Member): Plan | Refusal {
+  private decide(
+    entry: Entry,
+    { kind, time, poster }: Member,
+    plans: readonly Plan[],
+  ): Plan | Refusal {
     const { books, book, request, room } = this;
     const day = entry.date || request.today;
     const status = dateFault(entry.date, request.today, time);
@@ -229,12 +241,23 @@ export class Posts {
     const passesLock = books.level >= 5 && (releases || isBlank);
     if (day <= book.lockedThrough && !passesLock) return { status: "period_locked" };
     const target = book.entries.get(entry.link);
+    const changed = plans.flatMap(({ resolved }) => changedBy(resolved));
+    if (target && changed.includes(target)) return this.refuseSecondChange();
     if (target) room.readTarget(target);
-    if (entry.reverses && !target?.entry.hold) room.read(target?.followers.at(-1));
+    const isNet = books.level >= 9 && target !== undefined && nets(entry, target);
+    if (entry.reverses && !target?.entry.hold && !isNet) room.read(target?.followers.at(-1));
     if (entry.settles && target && books.openHolds.has(target) && time < deadlineOf(target))
       room.read(target.parts.at(-1));
-    const linked = resolve(entry, target, time);
-    if ("status" in linked) return linked;
+    let linked = isNet ? reverseNet(entry, target, room) : resolve(entry, target, time);
+    if (books.level >= 9 && !isNet && "outcome" in linked)
+      linked = partFault(linked, room) ?? shortFault(linked, room) ?? linked;
+    if ("status" in linked) {
+      if (linked.isOfItem) books.count("refused by an item");
+      if (linked.isShort) books.count("refused as short");
+      else if (linked.about?.line === -1) books.count("refused above its target");
+      return linked;
+    }
+    if (changedBy(linked).some((one) => changed.includes(one))) return this.refuseSecondChange();
     for (const { branch, account, line } of branchesOf(book, linked)) {
       const searched = branch.isShared ? 0 : branch.accounts.length;
       const isTooLarge = searched > branchAccountsMax;

@@ -16,6 +16,7 @@ import {
   type Totals,
 } from "./book.ts";
 import type { ReferenceBooks } from "./books.ts";
+import { encodeLeft, outcomeOfRest } from "./refunds.ts";
 import { deadlineOf } from "./rules.ts";
 import { hiding, sumGrowsByDebit } from "./shared.ts";
 import {
@@ -28,6 +29,7 @@ import {
   decodeQuery,
   decodeResults,
   Kind,
+  lineMemosKind,
   nameOf,
   type Query,
   Reader,
@@ -58,14 +60,44 @@ export interface Present {
   readonly level: number;
 }
 
-function withFollowers({ words, parts, followers }: Booked, moment: bigint): number[] {
+const restAt = ({ rests }: Booked, moment: bigint) =>
+  rests.findLast(({ since }) => since <= moment);
+
+function withFollowers(booked: Booked, { knownAt: moment, flags }: Query, words = booked.words) {
+  const { parts, followers } = booked;
+  const rest = restAt(booked, moment);
+  const state = rest && outcomeOfRest(rest);
   const chain = (members: Booked[]) =>
-    knownAt(moment, members).flatMap(({ outcome, entry }) => [
-      outcomes.indexOf(outcome),
-      ...text(entry.key),
-    ]);
-  const left = knownAt(moment, parts).at(-1)?.left;
-  return words.concat(chain(parts), left ? [7, ...amounts(...left)] : [], chain(followers), 0);
+    knownAt(moment, members).flatMap(({ outcome, entry }, at, all) => {
+      const ends = state === "reversed" && at === all.length - 1;
+      const shown = rest === undefined ? outcome : ends ? "reversed" : "partly_reversed";
+      return [outcomes.indexOf(shown), ...text(entry.key)];
+    });
+  const held = knownAt(moment, parts).at(-1)?.left;
+  const isOpen = rest !== undefined && state !== "reversed";
+  const isWhole = state === "none" && rest === booked.rests.at(-1);
+  const hidesMemos = isOpen && (flags & 2) === 0 && rest.hasBounced && !isWhole;
+  return (hidesMemos ? words.with(lineMemosAt(booked), 2 ** 32 - 1) : words).concat(
+    chain(parts),
+    held ? [7, ...amounts(...held)] : [],
+    chain(followers),
+    isOpen && flags & 2 ? [7, ...rest.left.flatMap((_, line) => encodeLeft(rest, line))] : [],
+    0,
+  );
+}
+
+/** Where the record has the content of that extension. */
+function lineMemosAt({ entry, words }: Booked): number {
+  const later = entry.free.filter(({ kind }) => kind >= lineMemosKind);
+  return 16 + words[15]! + 2 - later.reduce((all, { content }) => all + 2 + content.length, 0);
+}
+
+/** Without the flag `left`, the record of a last reversal ends with what its target has left at the moment. */
+function renewed(booked: Booked, { knownAt: moment, flags }: Query): number[] {
+  const { entry, target, words } = booked;
+  const isLast = entry.reverses && knownAt(moment, target!.followers).at(-1) === booked;
+  const rest = isLast && (flags & 2) === 0 ? restAt(target!, moment) : undefined;
+  return rest ? words.slice(0, -4 * rest.left.length).concat(amounts(...rest.left)) : words;
 }
 
 /** A chart or settings, which lack `shared` and `branch` unless the query asks for them. */
@@ -228,7 +260,7 @@ function datedList(book: Book, kind: number, query: Query, now: bigint): Listed[
     .map((booked) => ({
       from: booked.day,
       row: booked.row,
-      words: () => withFollowers(booked, moment),
+      words: () => withFollowers(booked, query),
     }));
 }
 
@@ -252,7 +284,7 @@ function listOf(book: Book, kind: number, query: Query, present: Present): Liste
   if (kind === Kind.readEntry) {
     const booked = book.entries.get(name);
     return booked && booked.since <= moment
-      ? only(withFollowers(booked, moment).concat(booked.totals))
+      ? only(withFollowers(booked, query, renewed(booked, query)).concat(booked.totals))
       : [];
   }
   if (kind === Kind.listTotals) {

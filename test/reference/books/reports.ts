@@ -11,6 +11,7 @@ import {
 } from "./book.ts";
 import type { Rule } from "./chart.ts";
 import { itemsLeft } from "./items.ts";
+import { outcomeOfRest } from "./refunds.ts";
 import { deadlineOf } from "./rules.ts";
 import {
   type AccountKey,
@@ -74,6 +75,8 @@ function stateOf(booked: Booked, followers: readonly Booked[], moment: bigint): 
   const { entry } = booked;
   const ofHold = deadlineOf(booked) <= moment ? "expired" : "held";
   const first = entry.hold ? ofHold : onlyAdjusts(entry) ? "adjusted" : "posted";
+  const rest = booked.rests.findLast(({ since }) => since <= moment);
+  if (rest) return outcomeOfRest(rest) === "none" ? "posted" : outcomeOfRest(rest);
   const outcome = followers.at(-1)?.outcome ?? first;
   const tookNothing = followers.every(({ lines }) => lines.every(({ amount }) => amount === 0n));
   return outcome === "partly_reversed" && tookNothing ? "posted" : outcome;
@@ -176,8 +179,8 @@ export class Reports {
     const type = this.typeOfName(name, stated);
     const sign = signOf(type ?? "asset");
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
-    const happened = ({ time }: { time: bigint }) =>
-      time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
+    const happened = ({ time, since = time }: { time: bigint; since?: bigint }) =>
+      since <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
     const holds = [...new Set(sides.map(({ of }) => of))].filter(({ entry }) => entry.hold);
     const ours = new Set(
       sides.flatMap((side) =>
@@ -314,8 +317,14 @@ export class Reports {
       amount: this.money(amount, currencyOf(debit)),
       memo: memos[at] || undefined,
     });
+    const rest = booked.rests.findLast(({ since }) => since <= this.view.moment);
+    const byRest = rest?.left.map((amount, at) => ({
+      ...lines[at]!,
+      amount,
+      isUnknown: rest.unknown[at],
+    }));
     const left = (changes: readonly Resolved[]) =>
-      itemsLeft(booked, changes).map((line, at) => ({
+      (byRest ?? itemsLeft(booked, changes)).map((line, at) => ({
         ...shown(line, at),
         ...(line.isUnknown && { memo: undefined }),
       }));

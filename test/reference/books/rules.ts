@@ -35,6 +35,10 @@ import {
 export interface Refusal {
   readonly status: Status;
   readonly isBackwards?: boolean;
+  /** The line's two accounts have enough left, but not its item. */
+  readonly isOfItem?: boolean;
+  /** A reversal without lines would miss what an old bounce has taken back. */
+  readonly isShort?: boolean;
   /** If a sum refuses: whether the entry leaves it worse only because it diverts a hold. */
   readonly ofSum?: { readonly diverts: boolean; readonly isOfName: boolean };
   readonly about?: {
@@ -68,7 +72,7 @@ export function resolve(
   return isPart(entry) ? adjust(entry, target) : settle(entry, target);
 }
 
-function accountsOfBoth(entry: Entry, target: Booked): AccountKey[] {
+export function accountsOfBoth(entry: Entry, target: Booked): AccountKey[] {
   return [...new Set([...entry.accounts, ...accountsOf(target.lines)])];
 }
 
@@ -147,11 +151,15 @@ export function workOut(book: Book, resolved: Resolved): Resolved {
         if (available - amount < floor) amount = available > floor ? available - floor : 0n;
       };
       const branch = branchOfLine(book, resolved, at);
+      // A line that raises its account is refused, but a freeze comes first unless the line gets zero on the side that it lowers.
+      const { debits, credits, debitsHeld, creditsHeld } = totals.get(key)!;
       stopAt(
         branch && ask.floor > 0n ? 0n : ask.floor,
-        book.figures(key, totals.get(key)).available,
+        ask.upTo === "debit" ? credits - debits - debitsHeld : debits - credits - creditsHeld,
       );
-      const limiting = branch ?? ownBranchOfLine(book, resolved, at);
+      const limiting = branch
+        ? new Branch(book, resolved, branch.key, ask.upTo === "credit")
+        : ownBranchOfLine(book, resolved, at);
       if (limiting) stopAt(ask.floor, limiting.available(totals));
     }
     missing = wanted - amount;

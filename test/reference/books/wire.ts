@@ -320,7 +320,14 @@ export const lineMemosKind = 128;
 export const lineBranchesKind = 129;
 export const sidesKind = 130;
 
-const noMarks = { position: 0, size: 0, onBranches: false, unguarded: false, onSides: false };
+const noMarks = {
+  position: 0,
+  size: 0,
+  onBranches: false,
+  unguarded: false,
+  onSides: false,
+  nets: false,
+};
 
 export const blankEntry = {
   hasLines: true,
@@ -384,7 +391,11 @@ export function unmarked(entry: Entry): Entry {
 export const listWord = ({ position, size }: Entry): number => 2 ** 16 * (position + 256 * size);
 
 const marksOf = (entry: Entry): number =>
-  listWord(entry) + 128 * +entry.onBranches + 256 * +entry.unguarded + 512 * +entry.onSides;
+  listWord(entry) +
+  128 * +entry.onBranches +
+  256 * +entry.unguarded +
+  512 * +entry.onSides +
+  1024 * +entry.nets;
 
 export const isMarked = (entry: Entry): boolean =>
   marksOf(entry) > 0 || entry.expectations.some(({ flags }) => flags >= 8);
@@ -549,13 +560,14 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand((kind === Kind.entry || kind === Kind.dryRun) && 4 * content.length <= 131_072);
     const first = reader.word();
     const flags = first % 128;
-    demand(first % 65_536 < 1024);
+    demand(first % 65_536 < 2048);
     const head = {
       position: (first >>> 16) % 256,
       size: first >>> 24,
       onBranches: (first & 128) > 0,
       unguarded: (first & 256) > 0,
       onSides: (first & 512) > 0,
+      nets: (first & 1024) > 0,
       hasLines: (flags & 1) > 0,
       hold: (flags & 2) > 0,
       settles: (flags & 4) > 0,
@@ -612,6 +624,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand(!entry.unguarded || (entry.copied && guards === 0 && !marksSides(entry)));
     demand(expectations.every(({ flags }) => [0, 1, 2, 5, 6].includes(flags >>> 4)));
     demand(entry.onBranches || !entry.onSides);
+    demand(!entry.nets || (entry.copied && entry.reverses));
     demand(guards + lineBranchesOf(entry).filter(Boolean).length <= 48);
     return entry;
   });

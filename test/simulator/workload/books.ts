@@ -41,6 +41,7 @@ import { BranchMaker } from "./branches.ts";
 import { CoverMaker } from "./covered.ts";
 import { ExtensionMaker } from "./extensions.ts";
 import { ListMaker } from "./lists.ts";
+import { RefundMaker, sales } from "./refunds.ts";
 import { SharedMaker } from "./shared.ts";
 import type { GeneratedRequest } from "./workload.ts";
 
@@ -235,6 +236,11 @@ export class BookWorkload {
     return this.book.charts.length > 0 && this.random.chance(share);
   }
 
+  /** Level 8 gets them too, so that the raise to level 9 finds old bounces and items. */
+  private refunds(chance: number): boolean {
+    return this.books.level >= 8 && this.book.charts.length > 0 && this.random.chance(chance);
+  }
+
   /** The same for level 8. Below it, nothing is drawn, so that those seeds stay as they are. */
   private shares(chance: number): boolean {
     return this.books.level >= 8 && this.book.charts.length > 0 && this.random.chance(chance);
@@ -417,7 +423,9 @@ export class BookWorkload {
       entry.lines = [{ debit: "0 bank", credit, amount: BigInt(random.below(100)) }];
       // Any of them that is backdated is late there.
       entry.date = 0;
-    } else if (this.extends(0.15)) this.part(entry);
+    } else if (this.refunds(moved?.includes(sales) ? 0.7 : 0.15))
+      return new RefundMaker(random, this.book, entry).make(moved);
+    else if (this.extends(0.15)) this.part(entry);
     else if (random.chance(0.35)) this.link(entry);
     entry.hold =
       !entry.reverses &&

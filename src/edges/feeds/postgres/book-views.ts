@@ -57,6 +57,12 @@ const namedAccounts = (schema: string): string => `
   )
   select book, account, type, settings->>'title' as title, settings->'tags' as tags from names where type is not null`;
 
+/** For each entry that the field `left` of a reversal names: the newest such amounts. They replace what its reversals say. */
+const remainders = (schema: string): string => `
+  select distinct on (book, changed->>'key') book, changed->>'key' as key, changed->'amounts' as amounts
+  from ${schema}.records, jsonb_array_elements(record->'left') changed
+  where type = 'entry' order by book, changed->>'key', seq desc`;
+
 /** No reversal exceeds a line of its original. So equal sums mean that nothing is left, even across currencies. */
 const entryDetails = (schema: string): string => {
   const total = `(select coalesce(sum(amount), 0) from ${schema}.lines l where l.seq = e.seq)`;
@@ -66,6 +72,9 @@ const entryDetails = (schema: string): string => {
       when r.record->>'undone' = 'true' then 'undone'
       when e.hold then coalesce(later.ending, 'held')
       when e.action in ('release-part', 'increase') then 'adjusted'
+      when rest.amount = 0 then 'reversed'
+      when rest.amount = ${total} then 'posted'
+      when rest.amount > 0 then 'partly_reversed'
       when later.taken is null then 'posted'
       when later.taken = ${total} then 'reversed'
       when later.taken > 0 then 'partly_reversed'
@@ -82,7 +91,10 @@ const entryDetails = (schema: string): string => {
       union all
       select book, record->>'key', 'expired', null from ${schema}.records where type = 'expiry'
     ) followers group by book, key
-  ) later on later.book = e.book and later.key = e.key`;
+  ) later on later.book = e.book and later.key = e.key left join (
+    select book, key, sum(split_part(money, ' ', 1)::numeric) as amount
+    from (${remainders(schema)}) newest, jsonb_array_elements_text(amounts) money group by book, key
+  ) rest on rest.book = e.book and rest.key = e.key`;
 };
 
 export const bookViews = {
@@ -105,7 +117,8 @@ const reversibleLines = (schema: string): string => {
   const named = "case when named <= sum(amount) over item then named else 0 end";
   const unnamed = "(coalesce(taken, 0) - sum(amount - kept) over pair)";
   return `
-  select seq, book, key, line, debit, credit, ${less("kept", "pair", unnamed)} as amount, currency
+  select seq, book, key, line, debit, credit,
+    coalesce(split_part(amounts->>(line - 1), ' ', 1)::numeric, ${less("kept", "pair", unnamed)}) as amount, currency
   from (
     select seq, ${pair}, line, amount, ${less("amount", "item", named)} as kept
     from ${schema}.lines left join (
@@ -114,7 +127,7 @@ const reversibleLines = (schema: string): string => {
     window item as (partition by seq, ${pair}, memo)
   ) items join ${schema}.entry_details using (seq, book, key) left join (
     select ${pair}, sum(amount) as taken from (${reversals}) r group by ${pair}
-  ) by_pair using (${pair})
+  ) by_pair using (${pair}) left join (${remainders(schema)}) newest using (book, key)
   where state in ('posted', 'partly_reversed')
   window pair as (partition by ${pair})`;
 };

@@ -37,10 +37,13 @@ import {
   ExpectFlag,
   ItemKind,
   linkFlags,
+  recordHeadWords,
+  recordLayout,
 } from "../../../protocol/books/format.ts";
 import { changeHead } from "../../../protocol/books/items.ts";
-import { listBits } from "../../../protocol/books/marks.ts";
+import { listBits, Mark } from "../../../protocol/books/marks.ts";
 import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
+import { remaindersShift } from "../../../protocol/books/remainders.ts";
 import { writeUndone } from "../../../protocol/books/undone.ts";
 import { allocateWords, textAt, type Words, WordWriter } from "../../../protocol/books/words.ts";
 import { consultedBy } from "./consulted.ts";
@@ -74,6 +77,8 @@ function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number
   assert(stored.end - stored.at === itemEnd(words, at) - first, "a record has its item's content");
   words.set(stored.memory.words.subarray(stored.at + 1, stored.expectationsAt), first + 1);
   words[first]! |= EntryFlag.copied;
+  const detail = stored.memory.words[stored.at - recordHeadWords + recordLayout.word.detail]!;
+  if (detail >>> remaindersShift > 0) words[first]! |= Mark.nets;
   // A lock may have moved a release to a later day, and moves no copy.
   if (stored.date !== 0) words[first + entryDateWord] = day;
 }

@@ -7,11 +7,17 @@
  * once it is booked, the rest of the rewrite proves nothing. So the judge looks ahead, and drops it before its op.
  */
 import { isDeepStrictEqual } from "node:util";
-import { findEntry } from "../../../books/reads/entries.ts";
+import { correctStates, findEntry } from "../../../books/reads/entries.ts";
 import { assert } from "../../../core/assert.ts";
 import { u128IsZero } from "../../../core/u128.ts";
 import type { Movements } from "../../../protocol/books/entry.ts";
-import { BookStatus, EntryFlag, linkFlags } from "../../../protocol/books/format.ts";
+import {
+  BookStatus,
+  EntryFlag,
+  linkFlags,
+  recordHeadWords,
+} from "../../../protocol/books/format.ts";
+import { ownerKeyAt, remaindersAt } from "../../../protocol/books/remainders.ts";
 import type { Line } from "../../../protocol/books/values.ts";
 import { textAt, type Words } from "../../../protocol/books/words.ts";
 import { statusName } from "../../../protocol/status.ts";
@@ -41,7 +47,7 @@ function hasAmounts(moves: Movements): boolean {
 }
 
 export class EntryJudge {
-  /** The `entryId`s of the targets that have lost a part or a reversal. */
+  /** The `entryId`s of the targets that have lost a part or a reversal, also one that they owe to a bounce. */
   private readonly shaken = new Set<string>();
 
   /** @param removed - By time, the entries that the current op loses because they are named. */
@@ -70,7 +76,7 @@ export class EntryJudge {
       else if (takesAll && shaken.has(target) && !busy.has(target) && (await this.differs(item))) {
         this.dropForAmounts(item);
         dropped.push(...before.listOf(item));
-      } else busy.add(target);
+      } else for (const id of this.changedBy(item)) busy.add(id);
     }
     return dropped;
   }
@@ -125,9 +131,18 @@ export class EntryJudge {
     return entry.has(linkFlags) ? entryId(item.book, textAt(entry.memory, entry.linkAt)) : null;
   }
 
-  private noteLoss(item: Item): void {
+  /** The same with the entries above the target to which a reversal has given back, or from which it has taken again. */
+  private changedBy(item: Item): string[] {
     const target = this.targetOf(item);
-    if (target !== null && hasAmounts(this.before.open(item.time).moves)) this.shaken.add(target);
+    if (target === null) return [];
+    const { memory, at, moves } = this.before.open(item.time);
+    const owners = remaindersAt(memory.words, at - recordHeadWords, moves.end);
+    return [target, ...owners.map((from) => entryId(item.book, ownerKeyAt(memory, from)))];
+  }
+
+  private noteLoss(item: Item): void {
+    for (const id of this.changedBy(item))
+      if (hasAmounts(this.before.open(item.time).moves)) this.shaken.add(id);
   }
 
   /** For an item whose target is `shaken`. False if a rule will refuse it because that target is gone. */
@@ -135,9 +150,13 @@ export class EntryJudge {
     const { entry, lines } = await this.before.entryOf(item);
     const target = await findEntry(this.after.channel(item.book), entry.settles ?? entry.reverses!);
     if (target === undefined || target.lines.length === 0) return false;
-    // Reversals only subtract, but the parts that a hold has lost may cancel out.
-    if (entry.reverses !== undefined) return true;
+    // What the target has lost may cancel out, such as a refund and its bounce.
     const amounts = (list: readonly Line[]) => list.map(({ amount }) => amount);
+    if (entry.reverses !== undefined) {
+      await correctStates(this.after.channel(item.book), [target]);
+      const left = amounts(target.reversible ?? []).filter((amount) => !/^[0.]+ /.test(amount));
+      return !isDeepStrictEqual(left, amounts(lines));
+    }
     return (
       target.remaining !== undefined &&
       !isDeepStrictEqual(amounts(target.remaining), amounts(lines))

@@ -1,0 +1,361 @@
+/** Refunds add up: a bounce gives its amount back to the original, and a line that names an item cannot exceed it. */
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { type Books, type Entry, type NewEntry, openBooks } from "../../src/books/index.ts";
+import { Prng } from "../../src/core/prng.ts";
+import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { bookLimits } from "../../src/protocol/books/format.ts";
+import { exportAny } from "../../src/tools/copy/export/export-any.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
+import { closeAll, emptyLedger, newPath } from "../export/ledgers.ts";
+import { lastRelease, releasedLibrary } from "../releases/modules.ts";
+import { openAt } from "../restore/old-ledgers.ts";
+import { fresh, undo } from "../restore/undo-entries.ts";
+import { sized, sweep } from "../support/sweeps.ts";
+import { all, chart, codeOf, fees, line, openShop } from "./shop.ts";
+
+afterAll(closeAll);
+
+const sell = (amount: number, memo?: string) => ({
+  ...line("bank", fees, amount),
+  ...(memo && { memo }),
+});
+const back = (amount: number, memo?: string) => ({
+  ...line(fees, "bank", amount),
+  ...(memo && { memo }),
+});
+const furniture = { lines: [sell(80, "Chair"), sell(200, "Table")] };
+const refund = (amount: number, memo?: string) => ({
+  reverses: "order",
+  lines: [back(amount, memo)],
+});
+
+async function postAll(books: Books, entries: Record<string, NewEntry>): Promise<void> {
+  for (const [key, entry] of Object.entries(entries)) await books.post(key, entry);
+}
+
+const figureOf = (amount: string): number => Number.parseFloat(amount);
+const kept = async (books: Books) => figureOf((await books.balance(fees, "USD")).posted);
+const textOf = ({ state, reversible = [] }: Pick<Entry, "state" | "reversible">): string =>
+  [state, ...reversible.map(({ memo, amount }) => `${memo ?? ""} ${figureOf(amount)}`.trim())].join(
+    ", ",
+  );
+const shown = async (books: Books, key: string, knownAt?: string) =>
+  textOf((await books.entry(key, { ...(knownAt && { knownAt }) }))!);
+
+test("a full refund after a bounce is whole, and each moment shows what was left then", async () => {
+  const { books } = await openShop();
+  const steps: [string, NewEntry, string][] = [
+    ["order", { lines: [sell(100)] }, "posted, 100"],
+    ["refund", refund(60), "partly_reversed, 40"],
+    ["part", { reverses: "refund", lines: [sell(10)] }, "partly_reversed, 50"],
+    ["rest", { reverses: "refund" }, "posted, 100"],
+    ["again", { reverses: "rest", lines: [back(20)] }, "partly_reversed, 80"],
+    ["all", { reverses: "order" }, "reversed"],
+    ["returned", { reverses: "all" }, "partly_reversed, 80"],
+    ["last", { reverses: "order" }, "reversed"],
+  ];
+  const moments: string[] = [];
+  for (const [key, entry, expected] of steps) {
+    moments.push((await books.post(key, entry)).recorded);
+    expect(await shown(books, "order"), key).toBe(expected);
+  }
+  expect(await kept(books)).toBe(0);
+  for (const [at, [key, entry, expected]] of steps.entries()) {
+    const knownAt = moments[at]!;
+    const listed = (await all(books.entries({ knownAt }))).find((each) => each.key === "order");
+    expect([await shown(books, "order", knownAt), textOf(listed!)]).toEqual([expected, expected]);
+    expect(await books.post(key, entry)).toMatchObject({ replayed: true, recorded: knownAt });
+  }
+  expect((await books.entry("order"))!.followers).toEqual(["refund", "all", "last"]);
+  expect(await shown(books, "refund")).toBe("partly_reversed, 20");
+  expect(
+    (await all(books.records())).find((one) => "key" in one && one.key === "again"),
+  ).toMatchObject({
+    left: [
+      { key: "rest", amounts: ["30.00 USD"] },
+      { key: "refund", amounts: ["20.00 USD"] },
+      { key: "order", amounts: ["80.00 USD"] },
+    ],
+  });
+});
+
+test("a bounce cannot be reversed once its amount was refunded in another way", async () => {
+  const { books } = await openShop();
+  await postAll(books, {
+    order: { lines: [sell(100)] },
+    refund: refund(60),
+    bounce: { reverses: "refund" },
+    other: refund(70),
+  });
+  await expect(books.post("again", { reverses: "bounce" })).rejects.toMatchObject({
+    code: "exceeds_original",
+    message: expect.stringMatching(/"bounce" takes 60.00 USD again .* only 30.00 USD/),
+  });
+  await books.post("again", { reverses: "bounce", lines: [back(30)] });
+  expect(await kept(books)).toBe(0);
+});
+
+test("an item is refunded once, again after its bounce, and never at the cost of another", async () => {
+  const { books } = await openShop();
+  await postAll(books, { order: furniture, chair: refund(80, "Chair") });
+  await expect(books.post("twice", refund(80, "Chair"))).rejects.toThrow(
+    '0.00 USD of "order" are left to reverse between its accounts for "Chair"; to go beyond an item, drop its memo',
+  );
+  await postAll(books, { bounce: { reverses: "chair" }, again: refund(80, "Chair") });
+  expect(await codeOf(books.post("twice", { reverses: "bounce" }))).toBe("exceeds_original");
+  expect(await shown(books, "order")).toBe("partly_reversed, Chair 0, Table 200");
+  const twoLines = { reverses: "order", lines: [back(100, "Table"), back(101, "Table")] };
+  await expect(books.post("table", twoLines)).rejects.toMatchObject({ line: 1 });
+  await books.post("table", refund(200, "Table"));
+  expect(await kept(books)).toBe(0);
+});
+
+test("a memo that names no item counts against the sum, and leaves each item its claim", async () => {
+  const { books } = await openShop();
+  await postAll(books, { order: furniture, goodwill: refund(100, "Late delivery") });
+  await books.post("chair", refund(80, "Chair"));
+  expect(await codeOf(books.post("table", refund(101, "Table")))).toBe("exceeds_original");
+  await books.post("table", refund(100, "Table"));
+  expect(await shown(books, "order")).toBe("reversed");
+});
+
+test("a part of a hold cannot exceed its item, with what increases have added", async () => {
+  const { books } = await openShop();
+  const part = (action: NewEntry["action"], amount: number, memo?: string) => ({
+    settles: "hold",
+    action,
+    lines: [sell(amount, memo)],
+  });
+  await postAll(books, {
+    hold: { ...furniture, hold: {} },
+    chair: part("capture-part", 80, "Chair"),
+  });
+  for (const action of ["capture-part", "release-part"] as const)
+    expect(await codeOf(books.post("twice", part(action, 1, "Chair")))).toBe("exceeds_hold");
+  await postAll(books, {
+    table: part("increase", 50, "Table"),
+    chairs: part("increase", 5, "Chair"),
+    any: part("increase", 2),
+  });
+  expect(await codeOf(books.post("more", part("capture-part", 8, "Chair")))).toBe("exceeds_hold");
+  await books.post("more", part("capture-part", 7, "Chair"));
+});
+
+test("a list may change each entry once", async () => {
+  const { books } = await openShop();
+  await postAll(books, { order: furniture, a: refund(80, "Chair"), b: refund(9, "Table") });
+  const bounce = { key: "bounce", entry: { reverses: "a" } };
+  for (const entry of [{ reverses: "b" }, refund(80, "Chair")]) {
+    const [, second] = await books.postMany([bounce, { key: "second", entry }], { atomic: true });
+    expect(second).toMatchObject({
+      code: "malformed",
+      message: expect.stringContaining("separate lists"),
+    });
+  }
+  expect(await kept(books)).toBe(191);
+});
+
+test("a chain ends at its limits, and its first entry can still be reversed", sweep, async () => {
+  const { books } = await openShop();
+  for (const [name, size, depth] of [
+    ["deep", 1, bookLimits.changedEntries],
+    ["wide", bookLimits.lines, bookLimits.changedLines / bookLimits.lines],
+  ] as const) {
+    await books.post(`${name}0`, { lines: Array.from({ length: size }, () => sell(1)) });
+    const next = (at: number) => books.post(`${name}${at + 1}`, { reverses: `${name}${at}` });
+    for (let at = 0; at < depth; at += 1) await next(at);
+    expect(await codeOf(next(depth))).toBe("too_many_reversals");
+    await books.post(name, { reverses: `${name}0` });
+    expect(await kept(books)).toBe(0);
+  }
+});
+
+test(
+  "in any order, net refunds exceed neither the original nor an item, and all can be refunded",
+  sweep,
+  async () => {
+    const { books } = await openShop();
+    const random = new Prng(538);
+    const pick = <T>(list: readonly T[]): T => list[random.below(list.length)]!;
+    for (let round = 0; round < sized(20, 1000); round += 1) {
+      const order = await books.post(`${round}`, { lines: [sell(4, "A"), sell(6, "B")] });
+      // In these rounds, each entry has one line, and repeats the memo of the one that it reverses.
+      const namesAll = round % 2 === 0;
+      const has = new Map([
+        ["A", 4],
+        ["B", 6],
+      ]);
+      const family = [{ key: order.key, isSale: true, item: "" }];
+      for (let step = 0; step < 25; step += 1) {
+        const { key, isSale, item } = pick(family);
+        const memo = namesAll ? item || pick(["A", "B"]) : pick(["A", "B", ""]);
+        const amount = random.range(1, 4);
+        const lines = [(isSale ? back : sell)(amount, memo)];
+        const entry = namesAll || random.chance(0.6) ? { reverses: key, lines } : { reverses: key };
+        const own = `${round}-${step}`;
+        if ((await codeOf(books.post(own, entry))) !== "ok") continue;
+        family.push({ key: own, isSale: !isSale, item: memo });
+        if (namesAll) has.set(memo, has.get(memo)! + (isSale ? -amount : amount));
+        const left = ((await books.entry(order.key))!.reversible ?? [sell(0), sell(0)]).map(
+          ({ amount }) => figureOf(amount),
+        );
+        if (namesAll) expect(left).toEqual([...has.values()]);
+        expect(left.reduce((a, b) => a + b, 0)).toBe(await kept(books));
+        expect(Math.min(0, ...left)).toBe(0);
+        expect(await kept(books)).toBeLessThanOrEqual(10);
+      }
+      await codeOf(books.post(`${round}-rest`, { reverses: order.key }));
+      expect(await kept(books)).toBe(0);
+    }
+  },
+);
+
+/** Entries of level 8 that level 9 would refuse or book otherwise, and two orders that it goes on with. */
+async function raised() {
+  const { ledger: first, books: old, path } = await openAt(8);
+  await old.define(chart);
+  const of = (reverses: string, amount: number, memo?: string) => ({
+    ...refund(amount, memo),
+    reverses,
+  });
+  await postAll(old, {
+    shoes: { lines: [sell(100)] },
+    returned: of("shoes", 60),
+    bounce: { reverses: "returned" },
+    short: { reverses: "shoes" },
+    boots: { lines: [sell(100)] },
+    "boots-back": of("boots", 60),
+    "boots-bounce": { reverses: "boots-back" },
+    order: furniture,
+    "chair-1": refund(80, "Chair"),
+    "chair-2": refund(80, "Chair"),
+    room: furniture,
+    table: of("room", 150, "Table"),
+  });
+  await first.close();
+  const ledger = await openLedger(path, { levelMax: 9 });
+  onTestFinished(() => ledger.close());
+  return { ledger, books: await openBooks(ledger) };
+}
+
+async function goOn(books: Books): Promise<string[]> {
+  const entries: NewEntry[] = [
+    { reverses: "shoes" },
+    { reverses: "boots" },
+    { reverses: "boots-bounce" },
+    { reverses: "boots" },
+    refund(1, "Chair"),
+    { reverses: "chair-2" },
+    { reverses: "room", lines: [back(51, "Table")] },
+    { reverses: "room" },
+  ];
+  const results: string[] = [];
+  for (const [at, entry] of entries.entries())
+    results.push(
+      await books.post(`later-${at}`, entry).then(
+        ({ lines }) => `${lines.map(({ amount }) => figureOf(amount))}`,
+        ({ message }) => message,
+      ),
+    );
+  return [...results, await shown(books, "order")];
+}
+
+const later = [
+  '"shoes" was already reversed in full; to reverse again what was taken back, reverse "bounce" (60.00 USD) instead',
+  'all of "boots" would be 100.00 USD, but only 40.00 USD are left of it; to reverse again what was taken back, reverse "boots-bounce" (60.00 USD) first, or give lines',
+  "60",
+  "40",
+  expect.stringContaining('for "Chair"'),
+  "80",
+  expect.stringContaining('but 50.00 USD of "room"'),
+  "80,50",
+  "partly_reversed, Chair 0, Table 200",
+];
+
+async function copyOf(ledger: Ledger): Promise<Ledger> {
+  const saved = async (what: "accounts" | "transfers" | "books") => {
+    const path = newPath("jsonl");
+    await exportAny(ledger, { what, format: "jsonl", path });
+    return path;
+  };
+  const [accounts, transfers, books] = [
+    await saved("accounts"),
+    await saved("transfers"),
+    await saved("books"),
+  ];
+  const copy = await emptyLedger();
+  const files = await checkFiles({ accounts, transfers, books, edited: false });
+  await importLedger(copy, files);
+  // A second run compares the records that the first has written.
+  await importLedger(copy, files);
+  return copy;
+}
+
+test("old bounces give nothing back and old refunds count for their items, also in a copy", async () => {
+  const { ledger, books } = await raised();
+  const copy = await openBooks(await copyOf(ledger));
+  expect(await goOn(books)).toEqual(later);
+  expect(await goOn(copy)).toEqual(later);
+  await postAll(books, {
+    "new-bounce": { reverses: "later-7" },
+    "new-refund": { reverses: "room" },
+  });
+  const stateOf = async (each: Books) =>
+    (await all(each.entries())).map((entry) => [entry.key, entry.lines, textOf(entry)]);
+  expect(await stateOf(await openBooks(await copyOf(ledger)))).toEqual(await stateOf(books));
+});
+
+test.each([
+  ["chair", ["bounce"], "reversed", 0],
+  ["bounce", ["again"], "reversed", 0],
+  ["again", ["rest"], "posted, Chair 80, Table 200", 280],
+])("an undo of %s drops only what rests on it", async (key, dropped, state, sum) => {
+  const { ledger, books } = await openShop(fresh());
+  await postAll(books, { order: furniture, chair: refund(80, "Chair") });
+  // An undo turns an entry that expects a version into a copy.
+  const { version } = await books.balance("wallets:ada", "USD");
+  await postAll(books, {
+    bounce: { reverses: "chair", expect: [{ account: "wallets:ada", currency: "USD", version }] },
+    again: refund(80, "Chair"),
+    rest: { reverses: "order" },
+  });
+  const undone = await undo(ledger, `book,key\nmain,${key}\n`);
+  const failed = undone.rows
+    .filter(({ change }) => change === "now_fails")
+    .map((row) => row["key"]);
+  expect([failed, await shown(undone.books, "order"), await kept(undone.books)]).toEqual([
+    dropped,
+    state,
+    sum,
+  ]);
+});
+
+test("the library of the last release is bound too, and shows the same amounts", async () => {
+  const { ledger, books } = await openShop();
+  const old = await releasedLibrary(lastRelease).openBooks(ledger);
+  const amountsOf = async (each: Books) =>
+    (await all(each.entries())).map((entry) => [
+      textOf(entry).replace(/Chair |Table /g, ""),
+      entry.followers,
+      entry.lines.map(({ amount }) => amount),
+    ]);
+  const steps: NewEntry[] = [
+    furniture,
+    { reverses: "0" },
+    { reverses: "1" },
+    { reverses: "0", lines: [back(80, "Chair")] },
+    { reverses: "3", lines: [sell(30)] },
+    { reverses: "0", lines: [back(30, "Chair")] },
+    { reverses: "2", lines: [back(20)] },
+    { reverses: "0" },
+  ];
+  for (const [at, entry] of steps.entries()) {
+    await old.post(`${at}`, entry);
+    expect(await amountsOf(old), `after ${at}`).toEqual(await amountsOf(books));
+    if (at === 5)
+      await expect(old.post("twice", entry)).rejects.toMatchObject({ code: "exceeds_original" });
+  }
+  expect(await kept(books)).toBe(0);
+  expect(await all(old.records())).toHaveLength((await all(books.records())).length);
+});

@@ -1,0 +1,303 @@
+/** How refunds add up from level 9 (docs/protocol/books.md §12). The functions change nothing but the work of the room. */
+import { type Booked, outcomes, postedBy, type Remainder, type Resolved, sum } from "./book.ts";
+import type { Room } from "./room.ts";
+import { accountsOfBoth, type Refusal } from "./rules.ts";
+import {
+  amounts,
+  cellsOf,
+  currencyOf,
+  type Entry,
+  type Line,
+  lineMemosOf,
+  text,
+  wide,
+} from "./wire.ts";
+
+const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
+
+export interface Named extends Line {
+  readonly memo: string;
+}
+
+export function namedLines({ entry, lines }: Pick<Resolved, "entry" | "lines">): Named[] {
+  const memos = lineMemosOf(entry);
+  return lines.map((line, at) => ({ ...line, memo: memos[at] ?? "" }));
+}
+
+export const pairOf = ({ debit, credit }: Line): string => `${debit}\n${credit}`;
+export const itemOf = (line: Named): string => `${pairOf(line)}\n${line.memo}`;
+export const turned = <T extends Line>(line: T): T => ({
+  ...line,
+  debit: line.credit,
+  credit: line.debit,
+});
+
+export class Sums extends Map<string, bigint> {
+  of(key: string): bigint {
+    return this.get(key) ?? 0n;
+  }
+
+  add(key: string, amount: bigint): void {
+    this.set(key, this.of(key) + amount);
+  }
+}
+
+/** Two lines between the same accounts have different memos. */
+function hasItems(booked: Booked): boolean {
+  const lines = namedLines(booked);
+  return new Set(lines.map(itemOf)).size > new Set(lines.map(pairOf)).size;
+}
+
+/** By pair and by item: what an entry has, and what has been taken. */
+class Tally {
+  readonly lines: Named[];
+  readonly has = new Sums();
+  readonly taken = new Sums();
+  readonly hasItems: boolean;
+
+  constructor(booked: Booked) {
+    this.lines = namedLines(booked);
+    this.hasItems = hasItems(booked);
+    for (const line of this.lines)
+      for (const key of [pairOf(line), itemOf(line)]) this.has.add(key, line.amount);
+  }
+
+  count(line: Named): void {
+    const { taken } = this;
+    const item = itemOf(line);
+    taken.add(pairOf(line), line.amount);
+    if (this.hasItems && this.has.has(item)) taken.add(item, line.amount);
+    if (taken.of(item) < 0n) taken.delete(item);
+  }
+
+  /** Counts the line, or returns the figures of its refusal. */
+  take(line: Named, bindsItems: boolean): { figures: bigint[]; isOfItem: boolean } | null {
+    const leftOf = (key: string) => this.has.of(key) - this.taken.of(key);
+    const ofPair = leftOf(pairOf(line));
+    const isBound = bindsItems && line.memo !== "" && this.has.has(itemOf(line));
+    const ofItem = isBound ? leftOf(itemOf(line)) : ofPair;
+    const most = ofItem < 0n ? 0n : least(ofItem, ofPair);
+    if (!this.has.has(pairOf(line)) || line.amount > most)
+      return { figures: [line.amount, most], isOfItem: line.amount > 0n && line.amount <= ofPair };
+    this.count(line);
+    return null;
+  }
+
+  shown(): Pick<Remainder, "left" | "named" | "unknown"> {
+    const { has, taken } = this;
+    const lines = this.lines.map((line) => ({ ...line, named: 0n, isUnknown: false }));
+    const grouped = <T>(all: T[], keyOf: (line: T) => string): Map<string, T[]> => {
+      const groups = new Map<string, T[]>(all.map((line) => [keyOf(line), []]));
+      for (const line of all) groups.get(keyOf(line))!.push(line);
+      return groups;
+    };
+    for (const [pair, own] of grouped(lines, pairOf)) {
+      let rest = taken.of(pair);
+      const lower = (some: typeof own, most: bigint): void => {
+        let wanted = most;
+        for (const line of some) {
+          const part = [wanted, rest, line.amount].reduce(least);
+          [line.amount, wanted, rest] = [line.amount - part, wanted - part, rest - part];
+        }
+      };
+      for (const [item, some] of grouped(own, itemOf)) {
+        some[0]!.named = taken.of(item);
+        if (some[0]!.memo !== "" && taken.of(item) <= has.of(item)) lower(some, taken.of(item));
+      }
+      const open = own.filter(({ amount }) => amount > 0n);
+      const withMemo = () => sum(own.map(({ memo, amount }) => (memo === "" ? 0n : amount)));
+      const [unnamed, before] = [rest, withMemo()];
+      lower(own, rest);
+      const isBare = unnamed <= taken.of(`${pair}\n`) && withMemo() === before;
+      if (!isBare && new Set(open.map(itemOf)).size > 1 && taken.of(pair) < has.of(pair))
+        for (const line of open) line.isUnknown = true;
+    }
+    return {
+      left: lines.map(({ amount }) => amount),
+      named: lines.map(({ named }) => named),
+      unknown: lines.map(({ isUnknown }) => isUnknown),
+    };
+  }
+}
+
+export function outcomeOfRest({ owner, left }: Remainder): (typeof outcomes)[number] {
+  if (sum(left) === 0n) return "reversed";
+  return sum(left) === sum(owner.lines.map(({ amount }) => amount)) ? "none" : "partly_reversed";
+}
+
+export const encodeLeft = ({ left, unknown }: Remainder, line: number): number[] =>
+  amounts(left[line]! + (unknown[line] ? 2n ** 127n : 0n));
+
+export function encodeRemainder(rest: Remainder, sequence: number): number[] {
+  const { owner, named, hasBounced } = rest;
+  const words = [
+    outcomes.indexOf(outcomeOfRest(rest)),
+    0,
+    ...wide(owner.row),
+    sequence,
+    owner.lines.length,
+    +hasBounced,
+    ...owner.lines.flatMap(({ debit }, line) => [
+      ...encodeLeft(rest, line),
+      ...amounts(named[line]!),
+      currencyOf(debit),
+    ]),
+    ...text(owner.entry.key),
+  ];
+  const length = 32 * cellsOf(words.length);
+  return Array.from({ length }, (_, at) => words[at] ?? 0).with(1, length);
+}
+
+function tallyOf(owner: Booked, room: Room): Tally {
+  const tally = new Tally(owner);
+  const rest = owner.rests.at(-1);
+  if (rest === undefined) {
+    for (const follower of owner.followers)
+      for (const line of namedLines(follower)) tally.count(turned(line));
+    for (const follower of owner.followers.slice(tally.hasItems ? 0 : -1)) room.read(follower);
+    return tally;
+  }
+  room.work -= cellsOf(encodeRemainder(rest, 0).length);
+  for (const [at, line] of tally.lines.entries()) {
+    tally.taken.add(pairOf(line), line.amount - rest.left[at]!);
+    tally.taken.add(itemOf(line), rest.named[at]!);
+  }
+  return tally;
+}
+
+/** Whether the entry is a reversal that stores remainders. */
+export function nets(entry: Entry, target: Booked): boolean {
+  if (!entry.reverses || postedBy(target).length === 0) return false;
+  if (target.rests.length > 0 || target.remainders !== undefined) return true;
+  return (!entry.copied || entry.nets) && (target.entry.reverses || hasItems(target));
+}
+
+/** The entries of which it changes what is left. */
+export function changedBy({ target, remainders }: Resolved): Booked[] {
+  return remainders?.map(({ owner }) => owner) ?? (target ? [target] : []);
+}
+
+export function reverseNet(entry: Entry, target: Booked, room: Room): Resolved | Refusal {
+  let tally = tallyOf(target, room);
+  const { left } = tally.shown();
+  const isUsed = target.followers.length > 0;
+  if (isUsed && sum(left) === 0n) return { status: "already_reversed" };
+  if (target.followers.length >= (entry.hasLines ? 1000 : 1100))
+    return { status: "too_many_reversals" };
+  const all = target.lines.map((line, at) => ({ ...turned(line), amount: left[at]! }));
+  const lines = entry.hasLines ? entry.lines : all.filter(({ amount }) => amount > 0n);
+  const short = shortFault({ entry, target, lines }, room);
+  if (short !== null) return short;
+  // An entry is changed if the one two steps below it nets.
+  const owners = [target];
+  while (owners.at(-1)!.entry.reverses && (owners.length === 1 || owners.at(-2)!.remainders))
+    owners.push(owners.at(-1)!.target!);
+  const remainders: Remainder[] = [];
+  let changes = namedLines({ entry, lines });
+  let size = 0;
+  for (const [depth, owner] of owners.entries()) {
+    if (depth > 0) {
+      room.read(owner);
+      tally = tallyOf(owner, room);
+    }
+    size += owner.lines.length;
+    if (depth >= 100 || size > 4000) return { status: "too_many_reversals" };
+    const before = tally.shown().left;
+    const isJudged = ({ amount }: Line) => depth % 2 === 0 && amount >= 0n;
+    for (const line of changes) if (!isJudged(line)) tally.count(turned(line));
+    for (const [at, line] of changes.entries()) {
+      const fault = isJudged(line) ? tally.take(turned(line), !entry.copied) : null;
+      if (fault === null) continue;
+      const about = { account: line.debit, line: depth === 0 ? at : -1, figures: fault.figures };
+      return { status: "exceeds_original", about, isOfItem: fault.isOfItem };
+    }
+    const shown = tally.shown();
+    const hasBounced = owner.rests.at(-1)?.hasBounced === true || (depth > 0 && tally.hasItems);
+    remainders.push({ owner, hasBounced, ...shown });
+    changes = tally.lines
+      .map((line, at) => ({ ...line, amount: shown.left[at]! - before[at]! }))
+      .filter(({ amount }) => amount !== 0n);
+  }
+  const after = [...remainders[0]!.left];
+  return {
+    entry,
+    target,
+    accounts: accountsOfBoth(entry, target),
+    lines,
+    outcome: sum(after) > 0n ? "partly_reversed" : "reversed",
+    released: [],
+    left: after,
+    remainders,
+  };
+}
+
+/** For an entry that its link allows otherwise: the refusal of a part that exceeds an item of its hold. */
+export function partFault(part: Resolved, room: Room): Refusal | null {
+  const { entry, target, outcome } = part;
+  if (outcome !== "adjusted" || entry.action === "increase" || entry.copied) return null;
+  if (!entry.free.some(({ kind }) => kind === 128) || !hasItems(target!)) return null;
+  const tally = new Tally(target!);
+  for (const earlier of target!.parts) {
+    room.read(earlier);
+    for (const line of namedLines(earlier)) {
+      const isNamed = line.memo !== "" && tally.has.has(itemOf(line));
+      const items = tally.lines.filter((one) => pairOf(one) === pairOf(line)).map(itemOf);
+      if (earlier.entry.action !== "increase") tally.count(line);
+      else
+        for (const key of new Set([pairOf(line), ...(isNamed ? [itemOf(line)] : items)]))
+          tally.has.add(key, line.amount);
+    }
+  }
+  for (const [line, one] of namedLines(part).entries()) {
+    const fault = tally.take(one, true);
+    if (fault === null) continue;
+    const about = { account: one.debit, line, figures: fault.figures };
+    return { status: "exceeds_hold", about, isOfItem: true };
+  }
+  return null;
+}
+
+/**
+ * The law of refunds, for a reversal that was just booked. It uses no remainder, and adds up the lines of all entries below
+ * the original instead: between any two accounts, its refunds less their bounces are from zero to what it has moved.
+ */
+export function requireNetRefunds(reversal: Booked): void {
+  let original = reversal;
+  while (original.entry.reverses) original = original.target!;
+  const net = new Sums();
+  const add = ({ lines, followers }: Booked, isTurned: boolean): void => {
+    for (const line of lines)
+      net.add(pairOf(isTurned ? turned(line) : line), isTurned ? -line.amount : line.amount);
+    for (const follower of followers) add(follower, !isTurned);
+  };
+  add(original, false);
+  const { has } = new Tally(original);
+  for (const [pair, left] of net)
+    if (left < 0n || left > has.of(pair))
+      throw new Error(`the refunds of ${original.entry.key} leave ${left} of ${has.of(pair)}`);
+}
+
+/** For an entry that its link allows otherwise: the refusal of a whole reversal that an old bounce would leave short. */
+export function shortFault(
+  { entry, target, lines }: Pick<Resolved, "entry" | "target" | "lines">,
+  room: Room,
+): Refusal | null {
+  if (!entry.reverses || entry.hasLines || entry.copied) return null;
+  const found = target!.followers.map((one) => ({ one, isBounce: false }));
+  for (const [at, { one, isBounce }] of found.entries()) {
+    if (at === 2000) break;
+    room.work -= 1;
+    if (one.remainders) continue;
+    found.push(...one.followers.map((next) => ({ one: next, isBounce: !isBounce })));
+    if (!isBounce) continue;
+    room.read(one);
+    const { left } = tallyOf(one, room).shown();
+    const first = left.findIndex((amount) => amount > 0n);
+    if (first < 0) continue;
+    const back = turned(one.lines[first]!);
+    const taken = sum(lines.map((line) => (pairOf(line) === pairOf(back) ? line.amount : 0n)));
+    const about = { account: back.debit, line: -1, figures: [taken + left[first]!, taken] };
+    return { status: "exceeds_original", about, isShort: true };
+  }
+  return null;
+}
