@@ -261,7 +261,11 @@ test("the last release's library is bound too, and can read and edit such a name
   await expect(card).rejects.toMatchObject({ code: "above_maximum", account: acme });
   const shown = { name: acme, type: "asset", title: "Acme Inc.", max: "11", frozen: true };
   expect(await all(old.accounts({ under: acme }))).toContainEqual(shown);
-  expect(await books.account(acme)).toEqual({ ...shown, exact: ["frozen"] });
+  expect(await books.account(acme)).toEqual({
+    ...shown,
+    exact: ["frozen"],
+    version: expect.any(String),
+  });
 });
 
 test("a retry matches across the raise, with or without exact", async () => {

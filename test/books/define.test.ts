@@ -106,6 +106,7 @@ test("what account() returns can be passed back, and the chart's limit stays the
   await books.define(wallets({ min: "-10" }));
   expect(await books.account(bob)).toEqual({
     name: bob,
+    version: expect.any(String),
     type: "liability",
     title: "Bob",
     min: "-10",
@@ -121,6 +122,7 @@ test("null removes one setting, and returns a limit to the chart's", async () =>
   await books.update(bob, { title: null, min: null });
   expect(await books.account(bob)).toEqual({
     name: bob,
+    version: expect.any(String),
     type: "liability",
     min: "0",
     max: "50",
@@ -139,4 +141,49 @@ test("an earlier lock opens a period only with reopen", async () => {
   expect(await late()).toBe("period_locked");
   await books.lock({ through: "2024-01-31", reopen: true });
   expect(await late()).toBe("ok");
+});
+
+test("update changes only the currencies that it names", async () => {
+  const { books } = await openShop();
+  const maxAfter = async (max: string | Record<string, string | null>) => {
+    await books.update(bob, { max });
+    return (await books.account(bob))!.max;
+  };
+  await maxAfter({ USD: "100" });
+  expect(await maxAfter({ JPY: "90" })).toEqual({ USD: "100", JPY: "90" });
+  expect(await codeOf(books.post("much", { lines: [line("bank", bob, 101)] }))).toBe(
+    "above_maximum",
+  );
+  expect(await maxAfter({})).toEqual({ USD: "100", JPY: "90" });
+  expect(await maxAfter({ USD: null })).toEqual({ JPY: "90" });
+  expect(await maxAfter({ JPY: null })).toBeUndefined();
+  await maxAfter("50.50");
+  expect(await maxAfter({ USD: "70" })).toEqual({ USD: "70", JPY: "50" });
+  for (const max of [{ UDS: null }, { "*": "1" }])
+    expect(await codeOf(maxAfter(max))).toBe("malformed");
+});
+
+test("settings that were read before another change cannot undo it", async () => {
+  const { books } = await openShop();
+  await books.update(ada, { frozen: false });
+  const [read, listed] = [await books.account(ada), await all(books.accounts({ under: ada }))];
+  await books.update(ada, { frozen: true });
+  for (const stale of [read, listed[0]])
+    for (const dryRun of [true, false])
+      expect(await codeOf(books.update(ada, { ...stale, title: "Ada" }, { dryRun }))).toBe(
+        "version_changed",
+      );
+  expect(await books.account(ada)).toMatchObject({ frozen: true });
+});
+
+test("a version follows the chart's limit, but neither an entry nor a retry makes it stale", async () => {
+  const { books } = await openShop();
+  const edited = { ...(await books.account(bob)), title: "Bob" };
+  await books.post("first", { lines: [line("bank", bob, 1)] });
+  await books.update(bob, edited);
+  await books.update(bob, edited);
+  const read = await books.account(bob);
+  await books.define(wallets({ min: "1" }, { revision: 1 }));
+  expect(await codeOf(books.update(bob, { ...read, title: "Rob" }))).toBe("version_changed");
+  expect(await books.account(bob)).toMatchObject({ title: "Bob", min: "1" });
 });

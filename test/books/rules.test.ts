@@ -156,7 +156,14 @@ test("settings apply before and after an account's first use, and a changed char
     await spend("b", bob, "20 JPY"),
   ]).toEqual(["ok", "below_minimum", "ok"]);
   expect(await all(books.accounts({ tags: { tier: "gold" } }))).toEqual([
-    { name: bob, type: "liability", min: "-20.50", title: "B", tags: { tier: "gold" } },
+    {
+      name: bob,
+      type: "liability",
+      min: "-20.50",
+      title: "B",
+      tags: { tier: "gold" },
+      version: expect.any(String),
+    },
   ]);
   await other.define({ ...chart, accounts: { "wallets:*": { type: "liability", min: "90" } } });
   expect(await spend("c", ada, 11)).toBe("below_minimum");

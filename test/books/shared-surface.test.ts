@@ -58,18 +58,20 @@ test("account shows the limits in force beside the branch's balances, with one r
   const shared = { side: "debit", min: "0", max: { USD: "1000", EUR: "5" } };
   const USD = await books.balance(acme, "USD", { side: "debit" });
   expect(USD).toMatchObject({ posted: "600.00 USD", held: "7.00 USD", incoming: "30.00 USD" });
-  expect(account).toEqual({ name: acme, type: "asset", shared, balances: { USD } });
+  const version = expect.any(String);
+  expect(account).toEqual({ name: acme, version, type: "asset", shared, balances: { USD } });
   expect(await books.account("sellers:bob")).toEqual({
     name: "sellers:bob",
+    version,
     type: "liability",
     groupOnly: true,
     shared: { side: "credit" },
     balances: { EUR: await books.balance("sellers:bob", "EUR", { side: "credit" }) },
   });
-  expect(await books.account(ada)).toEqual({ name: ada, type: "asset" });
+  expect(await books.account(ada)).toEqual({ name: ada, type: "asset", version });
   expect(await books.account("sellers")).toBeUndefined();
   const listed = (await all(books.accounts({ under: acme }))).find(({ name }) => name === acme);
-  expect(listed).toEqual({ name: acme, type: "asset", shared });
+  expect(listed).toEqual({ name: acme, type: "asset", shared, version: account!.version });
 });
 
 test.each([acme, "teams:sales"])(

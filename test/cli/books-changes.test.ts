@@ -151,6 +151,7 @@ test("update keeps the tags and limits that it does not name", async () => {
   await books.define({ accounts: { "wallets:*": { min: "-1" } } });
   expect(await books.account(ada)).toEqual({
     name: ada,
+    version: expect.any(String),
     type: "liability",
     tags: { b: "2", c: "3" },
     min: { USD: "-20.00", JPY: "-1" },
@@ -161,6 +162,14 @@ test("update keeps the tags and limits that it does not name", async () => {
   expect(await books.account(ada)).toMatchObject({ min: "-1", frozen: false });
   await change("update wallets --frozen-below=on");
   expect((await command(`post x ${move("bank", bob, 1)}`)).stderr).toContain("is frozen");
+});
+
+test("update --if-version is refused once the settings have changed", async () => {
+  const version = /^version: (.*)$/m.exec((await command(`account ${ada}`)).stdout)![1];
+  await change(`update ${ada} --frozen=on --if-version=${version}`);
+  const { stderr } = await command(`update ${ada} --frozen=off --if-version=${version}`);
+  expect(stderr).toContain("have changed since");
+  expect(await books.account(ada)).toMatchObject({ frozen: true });
 });
 
 test("update --exact spares the accounts below, and a dry run of define says so", async () => {

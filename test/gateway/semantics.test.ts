@@ -170,9 +170,19 @@ test("a merge patch that is sent as plain JSON does not remove the other tags an
   const { api, books } = await shop();
   const own = { tags: { a: "1", b: "2" }, max: { USD: "900", JPY: "500" } };
   await books.update(ada, own);
-  for (const patch of [{ max: { USD: null } }, { tags: { a: null } }])
-    expect((await api.send("PATCH", account, patch)).outcome).toBe("400 malformed");
+  expect((await api.send("PATCH", account, { tags: { a: null } })).outcome).toBe("400 malformed");
   expect(await books.account(ada)).toMatchObject(own);
+  await api.send("PATCH", account, { max: { USD: null } });
+  expect((await books.account(ada))!.max).toEqual({ JPY: "500" });
+});
+
+test("settings that are sent back with a stale version change nothing", async () => {
+  const { api, books } = await shop();
+  const { body } = await api.get(account);
+  await books.update(ada, { frozen: true });
+  const { outcome } = await api.send("PATCH", account, { ...body, frozen: false });
+  expect(outcome).toBe("422 version_changed");
+  expect(await books.account(ada)).toMatchObject({ frozen: true });
 });
 
 test("null removes a limit, unless the encoder writes it for all that is unset", async () => {

@@ -1,10 +1,10 @@
 /**
- * Merges the limits of a chart's rule, and shared limits.
+ * Merges the limits of a chart's rule, a name's own limits, and shared limits.
  *
  * Invariant: a currency is without a limit only where the caller said so. A limit for all currencies that becomes a list
  * therefore stays in it as `"*"`, and currencies that are added later get it (protocol/books/chart-notes.ts).
  */
-import { isObject, type LimitPart } from "../../protocol/books/chart.ts";
+import { isObject, type Limit, type LimitPart, limitIn } from "../../protocol/books/chart.ts";
 import {
   fitted,
   type LimitField,
@@ -52,6 +52,20 @@ export function mergedLimit(
   return Object.fromEntries(
     Object.entries(merged).filter(([code, amount]) => amount !== null || isKnown(code)),
   );
+}
+
+/** Settings can store neither `null` nor `"*"` in a list. A currency that the result lacks has the chart's limit. */
+export function mergedOwnLimit(
+  field: LimitField,
+  known: Limit | undefined,
+  given: Record<string, string | null>,
+  decimals: Currencies["decimals"],
+): Limit {
+  const all = Object.keys(decimals);
+  const merged = mergedLimit(field, known, given, { decimals, all, added: [] });
+  if (!isObject(merged)) return merged ?? null;
+  const kept = all.flatMap((code) => (limitIn(merged, code) ? [[code, merged[code]]] : []));
+  return kept.length === 0 ? null : Object.fromEntries(kept);
 }
 
 /** The ledger reads a shared limit as it is stated, so its `"*"` and its `null`s stay. */

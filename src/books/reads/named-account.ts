@@ -2,6 +2,7 @@
  * What `account` and `accounts` show of a name: its settings, with the limits in force. ../writes/shown-settings.ts takes that
  * back.
  */
+import { hash } from "node:crypto";
 import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";
 import { exactFields } from "../../protocol/books/branch-settings.ts";
 import {
@@ -69,12 +70,16 @@ function typeOfGroup(name: string, side: Side, { inForce }: Rules): AccountType 
   return side === "debit" ? "asset" : "liability";
 }
 
-/** Null for a name that is neither an account, nor a branch that is shared or has `frozen`. */
-export function namedAccount(
-  name: string,
-  stored: StoredSettings,
-  rules: Rules,
-): NamedAccount | null {
+/**
+ * Null for a name that is neither an account, nor a branch that is shared or has `frozen`. Its `version` is a digest of
+ * what it shows. So it also follows the limits of the chart, and a restore cannot give it to other settings.
+ */
+export function namedAccount(name: string, own: StoredSettings, rules: Rules): NamedAccount | null {
+  const shown = settingsInForce(name, own, rules);
+  return shown && { ...shown, version: hash("sha256", JSON.stringify(shown)).slice(0, 16) };
+}
+
+function settingsInForce(name: string, stored: StoredSettings, rules: Rules): NamedAccount | null {
   const { branch: _, ...settings } = stored;
   const rule = rules.of(name);
   const shared = sharedInForce(name, settings.shared, rules);

@@ -22,10 +22,10 @@ import type { NamedAccount, SharedInForce } from "../types.ts";
 
 /** The limit without the parts that are only shown for the chart. */
 function ownPart(
-  shown: Limit | undefined,
+  shown: LimitPart | undefined,
   own: Limit | undefined,
   ofRule: LimitPart | undefined,
-): Limit | undefined {
+): LimitPart | undefined {
   if (!isObject(shown)) return !own && shown === ofRule ? undefined : shown;
   const kept = Object.entries(shown).filter(
     ([code, amount]) => limitIn(own, code) !== null || amount !== limitIn(ofRule, code),
@@ -67,7 +67,7 @@ function editedShared(
 
 /** Whatever has the wrong form passes through, so that `settingsFault` names it. */
 export function settingsIn(
-  written: NewSettings & Partial<Omit<NamedAccount, "exact">>,
+  written: NewSettings & Partial<Pick<NamedAccount, "name" | "type" | "groupOnly" | "shared">>,
   account: string,
   own: Settings,
   rules: Rules,

@@ -3,12 +3,12 @@
  * does not name keeps its value, also within an account's tags and limits, and even if another caller has just set it.
  */
 import { channelOf } from "../../books/book.ts";
-import { mergedSharedLimit } from "../../books/charts/merge-limits.ts";
+import { mergedOwnLimit, mergedSharedLimit } from "../../books/charts/merge-limits.ts";
 import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
-import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
+import { limitPattern } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";
 import { type BookRun, dayOption, tagsOf } from "./option-values.ts";
 
@@ -58,7 +58,8 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
       after =
         namedAccount(name, { ...own, ...settings, ...(settings.shared && { shared }) }, rules) ??
         undefined;
-      return values.exact ? { ...settings, exact: true } : settings;
+      const version = values["if-version"];
+      return { ...settings, version, ...(values.exact && { exact: true }) };
     },
     dryRun,
   );
@@ -150,15 +151,12 @@ function sharedLimitOf(
   )!;
 }
 
-/** The library replaces a whole limit, so the currencies that are not named are filled in. */
+/** It is merged here too, so that the command can show the result. */
 function limitOf(run: BookRun, side: "min" | "max", before: Limit | undefined): Limit {
   const limits = limitGiven(run, side);
   if (typeof limits === "string") return limits;
-  for (const code of Object.keys(run.chart.currencies)) {
-    const kept = limitIn(before, code);
-    if (kept === null || limits.has(code)) continue;
-    // The account's own "500.00" for all currencies has too many decimals as a limit in JPY alone.
-    limits.set(code, typeof before === "string" ? kept.replace(/\.0+$/, "") : kept);
-  }
-  return Object.fromEntries(limits);
+  const given = Object.fromEntries(limits);
+  const merged = mergedOwnLimit(side, before, given, run.chart.currencies);
+  // A currency that the chart lacks stays, so that the library names it.
+  return typeof merged === "string" ? given : { ...merged, ...given };
 }

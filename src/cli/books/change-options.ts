@@ -26,6 +26,10 @@ export const changeOptions = {
   "shared-max": texts({ help: "Like --max, for that sum", valueName: "AMOUNT" }),
   frozen: choice(["on", "off"], { help: "Let no money move at or below this name" }),
   "frozen-below": choice(["on", "off"], { help: "A second such freeze, which is lifted apart" }),
+  "if-version": text({
+    help: "Refuse unless the settings still have this version, which 'books account' shows",
+    valueName: "VERSION",
+  }),
   unset: texts({
     help: "Remove the title or tag:NAME, or return min, max, shared-min or shared-max to the chart's; may be repeated",
     valueName: "SETTING",

@@ -123,6 +123,7 @@ export const actions = {
     "frozen",
     "frozen-below",
     "exact",
+    "if-version",
     "unset",
     ...changing,
   ]),

@@ -11,12 +11,11 @@ import { warnOfLimits } from "../../books/charts/dropped-limits.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
-import { isObject, type Settings } from "../../protocol/books/chart.ts";
+import { isObject, type NewSettings, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";
 import { malformed } from "./problem.ts";
 
-type Decimals = Readonly<Record<string, number>>;
 const sides = ["min", "max"] as const;
 
 export async function defineChart(
@@ -46,21 +45,9 @@ function mergedMap(known: object | undefined, patch: object): Record<string, str
 }
 
 /** RFC 7396, as the settings to replace. @param patch - As it was sent. `checked` lacks some of its nulls. */
-function merged(
-  own: Settings,
-  patch: Record<string, unknown>,
-  checked: Settings,
-  decimals: Decimals,
-): Settings {
+function merged(own: Settings, patch: Record<string, unknown>, checked: NewSettings): NewSettings {
   const settings = { ...checked };
   if (isObject(patch["tags"])) settings.tags = mergedMap(own.tags, patch["tags"]);
-  for (const side of sides) {
-    const [known, part] = [own[side] ?? {}, patch[side]];
-    if (!isObject(part)) continue;
-    // A limit for all currencies stays for those that the patch does not name.
-    const spread = () => Object.fromEntries(Object.keys(decimals).map((code) => [code, known]));
-    settings[side] = mergedMap(typeof known === "string" ? spread() : known, part);
-  }
   // These cannot be removed, so this encoder writes `null` for what is unset.
   if (patch["name"] === null || patch["type"] === null) return settings;
   if (patch["tags"] === null && own.tags) settings.tags = {};
@@ -72,21 +59,18 @@ function merged(
   return settings;
 }
 
-/** Plain JSON replaces a whole setting, so a patch that only names parts to remove would remove the others too. */
-function refuseRemovalOfParts(patch: Record<string, unknown>): void {
-  for (const [field, setting] of Object.entries(patch)) {
-    const parts = isObject(setting) ? Object.values(setting) : [];
-    // `update` keeps the parts of shared limits that are not named.
-    if (field !== "shared" && parts.length > 0 && parts.every((part) => part === null))
-      throw malformed(`to remove a part of ${field}, send 'Content-Type: ${mergePatchType}'`);
-  }
+/** Plain JSON replaces all tags, so a patch that only names some to remove would remove the others too. */
+function refuseRemovalOfParts({ tags }: Record<string, unknown>): void {
+  const parts = isObject(tags) ? Object.values(tags) : [];
+  if (parts.length > 0 && parts.every((part) => part === null))
+    throw malformed(`to remove a part of tags, send 'Content-Type: ${mergePatchType}'`);
 }
 
 export async function updateAccount(
   books: Books,
   request: FastifyRequest,
   account: string,
-  body: Settings,
+  body: NewSettings,
 ): Promise<void> {
   const given = withoutBalances(body);
   const patch = request.body as Record<string, unknown>;
@@ -95,7 +79,7 @@ export async function updateAccount(
   await channel.calls.during(() =>
     updateWith(channel, account, (name, own, rules) => {
       checkState(request, namedAccount(name, own, rules) ?? undefined);
-      return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
+      return isMergePatch(request) ? merged(own, patch, given) : given;
     }),
   );
 }

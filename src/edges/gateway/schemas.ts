@@ -81,7 +81,7 @@ const limitOf = <Amount extends TSchema>(description: string, amount: Amount) =>
   );
 const least = "The least available balance.";
 const greatest = "The greatest balance, counting what holds may add.";
-const bounds = { min: limitOf(least, text()), max: limitOf(greatest, text()) };
+const bounds = { min: limitOf(least, orNull(text())), max: limitOf(greatest, orNull(text())) };
 
 const zone = text("It decides which day today is.", "Europe/Berlin");
 const fiscalYearStart = optional(text("The month and day on which a fiscal year begins.", "04-01"));
@@ -246,8 +246,7 @@ export const AccountBalance = object({ account: name, ...Balance.properties }, "
 const SharedLimits = object(
   {
     side: optional(oneOf(["debit", "credit"], "As in the chart. It cannot change.")),
-    min: limitOf(least, orNull(text())),
-    max: limitOf(greatest, orNull(text())),
+    ...bounds,
   },
   "SharedLimits",
 );
@@ -264,6 +263,7 @@ const settings = {
       "x-since": "0.6.0",
     }),
   ),
+  version: optional(text("Of these settings. A change with a stale one gets `version_changed`.")),
   groupOnly: optional(flag("Only read: a shared or frozen branch whose own name no line may use.")),
   balances: optional(mapOf(Balance, "Only read, for one shared branch: its sums by currency.")),
 };

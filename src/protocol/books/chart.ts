@@ -86,7 +86,9 @@ export interface Settings {
 export type BranchField = "frozen" | "min" | "max";
 
 /** What a call of `update` gives. */
-export interface NewSettings extends Settings {
+export interface NewSettings extends Omit<Settings, "min" | "max">, Limits {
+  /** As `account` returned it. If the settings differ by now, the call fails with `version_changed`. */
+  version?: string | undefined;
   /** With `true`, the `frozen`, `min` and `max` of this call bind only the name's own account. A list names some of them. */
   exact?: boolean | readonly BranchField[] | undefined;
 }
