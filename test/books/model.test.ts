@@ -187,10 +187,11 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     workload.tags(),
     maybe(maybe("held" as const)),
   ];
+  const tagged = Object.keys(tags).length > 0 && { tags };
   if (round % 5 === 0)
     return comparePages(
       rig,
-      books.accounts({ ...(account && { under: account }), tags }),
+      books.accounts({ ...(account && { under: account }), ...tagged }),
       reports.names(account, tags),
     );
   const order = round % 2 === 0 ? "newest" : "oldest";
@@ -198,7 +199,7 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   if (round % 5 < 3)
     return comparePages(
       rig,
-      books.entries({ ...period, ...(account && { account }), tags, state, order }),
+      books.entries({ ...period, ...(account && { account }), ...tagged, state, order }),
       ordered(reports.entries(account, tags, state !== undefined)),
     );
   if (round % 15 === 3)
