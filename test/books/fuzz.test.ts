@@ -26,6 +26,7 @@ import {
   encodeQuery,
   type Item,
   Kind,
+  listSizeAt,
   plainAsk,
   second,
   spanOf,
@@ -270,9 +271,16 @@ test("a server refuses damaged requests, and keeps serving", async () => {
     // The model misses the server's pulses, so it only guides the workload here.
     executeRequest(ledger, operation, body, time);
     if (operation !== post) continue;
-    for (const [index, { status }] of decodeResults(bodyOfMessage(reply))!.entries()) {
+    const results = decodeResults(bodyOfMessage(reply))!;
+    for (const [index, { status }] of results.entries()) {
+      // All items of a list are outdated if its first is.
+      const isInOutdatedList = results
+        .slice(0, index)
+        .some(
+          (first, at) => first.status === "outdated" && at + listSizeAt(request.items, at) > index,
+        );
       if (decodeEntry(request.items[index]!, 1000) === null)
-        expect(["malformed", "unknown_book"]).toContain(status);
+        expect(isInOutdatedList ? ["outdated"] : ["malformed", "unknown_book"]).toContain(status);
       seen.add(status);
     }
   }

@@ -106,6 +106,11 @@ const listLines = ofList((count) =>
 const branchAccounts = check("accounts_below", (count, books) =>
   books.post("k", { lines: star(count + 1, "teams:a"), expect: [guard("teams:a")] }),
 );
+const limitedAccounts = check("accounts_below", async (count, books) => {
+  for (const [at, size] of portions(count, 500).entries())
+    await books.post(`${count}-${at}`, { lines: star(size + 1, `w:${count}:${at}`) });
+  await books.update(`w:${count}`, { max: "1" });
+});
 
 /** By the row of docs/operating/limits.md, and a clause of it with "#" for the number. */
 const ofTables: Record<string, Check> = {
@@ -147,10 +152,13 @@ const ofTables: Record<string, Check> = {
   "Entry: # guards": ofEntry("too_large", (count) => ({
     expect: times(count, (at) => guard(`w:${at}`, true)),
   })),
-  "Entry: # branches in guards and upTo together": ofEntry("too_large", (count) => ({
-    lines: [{ ...line("bank", "teams:a:b", "1 JPY"), upTo: "teams:a" }],
-    expect: times(count - 1, (at) => guard(`w:${at}`)),
-  })),
+  "Entry: # branches in guards and in an upTo above its line's account, together": ofEntry(
+    "too_large",
+    (count) => ({
+      lines: [{ ...line("bank", "teams:a:b", "1 JPY"), upTo: "teams:a" }],
+      expect: times(count - 1, (at) => guard(`w:${at}`)),
+    }),
+  ),
   "Entry: # accounts in force": ofEntry("too_large", (count) => ({
     lines: star(count + 1),
     force: times(count, (at) => ({ account: `w:${at}`, past: ["limits"] })),
@@ -199,6 +207,24 @@ const ofTables: Record<string, Check> = {
   ),
   "Branch in a guard or upTo: # accounts in the currency, including empty ones, unless it is shared":
     branchAccounts,
+  "Entry: # accounts below its other upTos": check(
+    "too_large",
+    async (count, books) => {
+      const sizes = portions(count, 40);
+      const names = sizes.map((_, at) => `w:${count}-${at}`);
+      const entries = names.map((name, at) => ({
+        key: name,
+        entry: { lines: star(sizes[at]! + 1, name) },
+      }));
+      await books.postMany(entries);
+      await books.post("k", {
+        lines: names.map((name) => ({ ...line("bank", name, "1 JPY"), upTo: name })),
+      });
+    },
+    { says: /too many below its upTo/ },
+  ),
+  "First limit from update: # accounts below the name at that time, in all currencies":
+    limitedAccounts,
   "Hold: # parts, after which you can still capture or release it": check(
     "too_many_parts",
     async (count, books) => {
@@ -330,6 +356,7 @@ const ofGuide: Record<string, Check | null> = {
   "books up to # entries": listEntries,
   "more than # entries": listEntries,
   "may have # accounts": branchAccounts,
+  "more than # accounts": limitedAccounts,
   "up to # items": check("malformed", (limit, books) => books.entries().page({ limit })),
   "may have # bytes": check("too_large", (bytes, books) =>
     books.findEntries({ text: text(bytes) }).page(),

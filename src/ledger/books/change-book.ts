@@ -273,8 +273,9 @@ export class ChangeBook {
     const { room } = this.parts;
     const countMax = Math.min(bookLimits.limitedAccounts, room.accountsLeft);
     const below = yield* this.branch.findBelow(book, nameAt, countMax + 1);
-    room.spend(writeWorkPerRow * countOf(below));
-    if (countOf(below) <= countMax) return below;
+    const count = below === null ? countMax + 1 : countOf(below);
+    room.spend(writeWorkPerRow * count);
+    if (below !== null && count <= countMax) return below;
     return countMax < bookLimits.limitedAccounts ? again : BookStatus.accountsBelow;
   }
 
@@ -282,7 +283,7 @@ export class ChangeBook {
   private *concernsAccounts(book: Book, nameAt: number, changed: number): Work<boolean> {
     if ((changed & Above.frozenBelow) !== 0 || (changed !== 0 && book.freezes === 0)) return true;
     return (
-      (changed & Above.frozen) !== 0 && (yield* this.branch.findBelow(book, nameAt, 1)).size > 0
+      (changed & Above.frozen) !== 0 && (yield* this.branch.findBelow(book, nameAt, 1))?.size !== 0
     );
   }
 

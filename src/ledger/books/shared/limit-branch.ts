@@ -5,7 +5,7 @@
  */
 import { limitsBranch } from "../../../protocol/books/branch-settings.ts";
 import type { StoredSettings } from "../../../protocol/books/chart.ts";
-import { recordHeadWords, recordLayout } from "../../../protocol/books/format.ts";
+import { bookLimits, recordHeadWords, recordLayout } from "../../../protocol/books/format.ts";
 import { textAt } from "../../../protocol/books/words.ts";
 import { BookAccountFlag, limitedAt, writeAccountKey } from "../book-accounts.ts";
 import { BranchAccounts } from "../branch-accounts.ts";
@@ -35,8 +35,11 @@ export class LimitBranch {
     this.walk = new BranchAccounts(parts);
   }
 
-  /** Loads the first so many accounts below the name. It overwrites `parts.loaded`. */
-  *findBelow(book: Book, nameAt: number, countMax: number): Work<Below> {
+  /**
+   * Loads the first so many accounts below the name. It overwrites `parts.loaded`.
+   * Returns null if it meets too many other records, because the name's term collides with that of a large branch.
+   */
+  *findBelow(book: Book, nameAt: number, countMax: number): Work<Below | null> {
     const { walk, key, nameKey } = this;
     const { envelope, index, loaded, parents } = this.parts;
     const { memory } = envelope;
@@ -44,6 +47,8 @@ export class LimitBranch {
     const below = new Map<number, number[]>();
     if (!book.rules.hasBelow(name)) return below;
     const prefix = `${name}:`;
+    // The name's own accounts are among the others.
+    let recordsLeft = countMax + book.ledgers.length + bookLimits.limitedAccounts;
     nameKey.set(index.hash.of(book.number, Domain.name, memory, nameAt));
     for (let currency = 0, left = countMax; currency < book.ledgers.length; currency += 1) {
       writeAccountKey(key, 0, nameKey, currency);
@@ -60,6 +65,8 @@ export class LimitBranch {
           rows.push(loaded.row(recordLayout.word.row, item));
           left -= 1;
         }
+        recordsLeft -= count;
+        if (recordsLeft < 0) return null;
         if (count < wanted) break;
         from = walk.rows[count - 1]! + 1;
       }
