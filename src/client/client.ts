@@ -218,10 +218,7 @@ function checkArgs(args: ClientInitArgs): void {
   const missing = ["cluster_id", "replica_addresses"].filter(
     (name) => args[name as keyof ClientInitArgs] === undefined,
   );
-  if (missing.length === 0) {
-    refuseMisspelt("createClient", args, optionNames);
-    return;
-  }
+  if (missing.length === 0) return;
   refuseUnknown("createClient", args, optionNames);
   const verb = missing.length === 1 ? "is" : "are";
   throw new TypeError(`createClient: ${missing.join(" and ")} ${verb} missing: ${example}`);
@@ -285,6 +282,7 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   const standbys = standbysOf(args);
   const security = securityOf(args);
   if (security === undefined) refuseMisplacedTls(args);
+  refuseMisspelt("createClient", args, optionNames);
   const nobodyThere = new NobodyThere(addresses, args.connectTimeoutMs ?? connectTimeoutMs);
   const makeLinks: MakeLinks = (owner, id) =>
     [...addresses, ...standbys].map((address, index) => {

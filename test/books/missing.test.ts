@@ -289,6 +289,7 @@ test("a new name or key has no word for a missing value", async () => {
   );
   for (const text of ["annulled", "nullmeyer", "a7null3", "nullé", "NULL", "NaN", "object"])
     expect(await codeOf(strict.post(text, paying(text)))).toBe("ok");
+  expect(await codeOf(strict.post("csv-null_Qx7Lm2Pz9Rt4Vb6-1", paying("cy")))).toBe("ok");
 });
 
 test("such names and keys still work once a copy of an old book has brought them", async () => {

@@ -25,6 +25,15 @@ const mayBeMissing = /null|undefined|\[obj/;
 export const hasMissingWord = (text: string): boolean =>
   mayBeMissing.test(text) && missingWord.test(text);
 
+/** A journal's import derives these from a hash. One in 200 million has the word by chance, and cannot be changed. */
+const importedKey = /^csv-[\w-]{20}-\d+$/;
+
+/** A key may contain that of the entry that it settles or reverses, which the ledger must have. */
+export const isOddKey = ({ key, link }: { key: string; link: string }): boolean =>
+  hasMissingWord(key) &&
+  hasMissingWord(hasMissingWord(link) ? key.replace(link, "") : key) &&
+  !importedKey.test(key);
+
 export function missingRefusal(
   what: "name" | "key" | "book",
   text: string,
