@@ -30,9 +30,9 @@ const seller = (number: number) => `sellers:${["eu", "us", "日本"][number % 3]
 const pay = (number: number, amount: string) => [line(wallet(number), seller(number), amount)];
 const refund = (number: number, amount: string) => [line(seller(number), wallet(number), amount)];
 
-type Keyed = readonly [key: string, entry: NewEntry];
+export type Keyed = readonly [key: string, entry: NewEntry];
 
-function repeat(length: number, make: (number: number) => Keyed): Keyed[] {
+export function repeat(length: number, make: (number: number) => Keyed): Keyed[] {
   return Array.from({ length }, (_, number) => make(number));
 }
 
@@ -93,19 +93,28 @@ const sortedLists = {
 export interface Saved {
   /** When one of the orders was recorded. */
   readonly moment: string;
-  /** The `next` of a first page, by list. */
+  /** The `next` of a first page of 11 items, by list. */
   readonly lists: Readonly<Record<string, string>>;
+  /** The cursor of the 60th event. */
   readonly feed: string;
 }
 
 export type Answers = Record<string, unknown>;
 
-export async function save(books: Books): Promise<Saved> {
-  const lists: Record<string, string> = {};
-  for (const [name, open] of Object.entries(sortedLists))
-    lists[name] = (await open(books).page({ limit: 11 })).next!;
-  const events = await first(books.events(), 60);
-  return { moment: (await books.entry("order-70"))!.recorded, lists, feed: events.at(-1)!.cursor };
+/** @returns By key, the lines that were booked, or the refusal. By default, a refusal is noted by its code. */
+export async function postEach(
+  books: Books,
+  each: readonly Keyed[],
+  noteOf = (refusal: { code: string; account?: string }) => refusal.code,
+): Promise<Answers> {
+  const answers: Answers = {};
+  for (const [key, entry] of each) {
+    answers[key] = await books.post(key, entry).then(
+      ({ lines, replayed }) => ({ lines, replayed }),
+      (error) => (error.code ? noteOf(error) : Promise.reject(error)),
+    );
+  }
+  return answers;
 }
 
 async function first<T>(source: AsyncIterable<T>, count = Number.POSITIVE_INFINITY): Promise<T[]> {
@@ -198,14 +207,8 @@ export async function writeMore(books: Books): Promise<Answers> {
     ["capture-4", { settles: "hold-4" }],
     ["backdated", { date: day(300), lines: one("wallets:w1", "fees:f1") }],
   ];
-  const answers: Answers = {};
   await books.define(chart);
-  for (const [key, entry] of writes) {
-    answers[key] = await books.post(key, entry).then(
-      ({ lines, replayed }) => ({ lines, replayed }),
-      (error) => error.code ?? Promise.reject(error),
-    );
-  }
+  const answers = await postEach(books, writes);
   for (const through of [undefined, day(299), day(400)]) {
     const { posted } = await books.balance("wallets:w1", "USD", { through });
     answers[`posted through ${through ?? "today"}`] = posted;

@@ -1,29 +1,12 @@
 /**
  * What the programs of earlier releases were asked to store in `earlier-programs.tar.xz`.
  *
- * Never change a chart or an entry: the stored data depends on them.
+ * Never change an entry or a limit: the stored data depends on them.
  */
-import type { Chart, NewEntry } from "../../src/books/index.ts";
+import type { NewEntry } from "../../src/books/index.ts";
 import { line } from "../books/shop.ts";
 
-export const guardChart: Chart = {
-  zone: "UTC",
-  currencies: { USD: 2 },
-  accounts: {
-    bank: { type: "asset" },
-    "cards:*": { type: "asset" },
-    "sellers:*:earnings": { type: "liability" },
-    "sellers:*:owes": { type: "asset" },
-  },
-};
-
-/** The fee comes first, so the seller's branch counts on the debit side. 70 USD are due. */
-export const sale = (seller: string): NewEntry => ({
-  lines: [
-    line(`sellers:${seller}:owes`, "bank", 30),
-    line("bank", `sellers:${seller}:earnings`, 100),
-  ],
-});
+/** Each seller owes a fee of 30 USD and has earned 100 USD. The fee came first, so the branch counts on the debit side. */
 export const payout = (seller: string, sum: number, side?: "credit"): NewEntry => ({
   lines: [line(`sellers:${seller}:earnings`, "bank", sum)],
   expect: [{ account: `sellers:${seller}`, min: "0.00 USD", ...(side && { side }) }],
@@ -52,19 +35,6 @@ export const sided: Record<string, NewEntry> = {
   },
 };
 
-export const cardChart: Chart = {
-  zone: "UTC",
-  currencies: { USD: 2 },
-  inherit: true,
-  fiscalYearStart: "04-01",
-  accounts: {
-    network: { type: "liability" },
-    "credit:*:*": { type: "asset", min: "0" },
-    "credit:*:fees": { type: "asset" },
-    "credit:*:refunds": { type: "asset", min: null },
-    "wallets:*": { type: "liability" },
-  },
-};
 export const shared = {
   "credit:*": { side: "debit", max: "1000" },
   "wallets:*": { side: "credit", min: "0" },

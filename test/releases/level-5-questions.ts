@@ -4,8 +4,8 @@
  *
  * Never change an entry or a question: the stored answers depend on them.
  */
-import type { Chart, NewEntry, NewLine } from "../../src/books/index.ts";
-import type { Answers } from "./book-questions.ts";
+import type { Chart } from "../../src/books/index.ts";
+import { type Answers, type Keyed, line, postEach, repeat } from "./book-questions.ts";
 import type { Open } from "./book-sets.ts";
 
 export const chart: Chart = {
@@ -27,18 +27,7 @@ export const day = (number: number) =>
 const purse = (number: number) => `riders:r${number % riderCount}:purse`;
 const coupon = (number: number) => `riders:r${number % riderCount}:coupon`;
 const driver = (number: number) => `drivers:${number % 2 === 0 ? "day" : "night"}:d${number % 6}`;
-export const line = (debit: string, credit: string, amount: string): NewLine => ({
-  debit,
-  credit,
-  amount,
-});
 const fare = (number: number, amount: string) => [line(purse(number), driver(number), amount)];
-
-type Keyed = readonly [key: string, entry: NewEntry];
-
-function repeat(length: number, make: (number: number) => Keyed): Keyed[] {
-  return Array.from({ length }, (_, number) => make(number));
-}
 
 /** In the order of posting. There are enough postings for several rollups of the totals. */
 const entries: readonly Keyed[] = [
@@ -159,14 +148,8 @@ export async function writeMore(open: Open): Promise<Answers> {
     ["backdated", { reverses: "ride-50", date: day(250) }],
     ["last-payout", { lines: [{ ...line(driver(5), "bank", "all EUR"), upTo: driver(5) }] }],
   ];
-  const answers: Answers = {};
   await books.define(chart);
-  for (const [key, entry] of writes) {
-    answers[key] = await books.post(key, entry).then(
-      ({ lines, replayed }) => ({ lines, replayed }),
-      (error) => error.code ?? Promise.reject(error),
-    );
-  }
+  const answers = await postEach(books, writes);
   for (const through of [undefined, day(249), day(250)]) {
     const { posted, held } = await books.balance("drivers", "EUR", { through });
     answers[`drivers through ${through ?? "today"}`] = { posted, held };

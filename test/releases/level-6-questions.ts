@@ -5,11 +5,11 @@
  * Never change an entry or a question: the stored answers depend on them.
  */
 import type { Books, Chart, NewEntry, NewLine } from "../../src/books/index.ts";
-import type { Answers } from "./book-questions.ts";
+import { type Answers, line } from "./book-questions.ts";
 import type { Open } from "./book-sets.ts";
 import * as level5 from "./level-5-questions.ts";
 
-const { all, day, line } = level5;
+const { all, day } = level5;
 
 const chart: Chart = {
   zone: "America/Lima",

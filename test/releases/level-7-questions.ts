@@ -6,12 +6,12 @@
  */
 import { setTimeout } from "node:timers/promises";
 import type { Books, Chart, NewEntry } from "../../src/books/index.ts";
-import type { Answers } from "./book-questions.ts";
+import { type Answers, type Keyed, line, postEach } from "./book-questions.ts";
 import type { Open } from "./book-sets.ts";
 import * as level5 from "./level-5-questions.ts";
 import * as level6 from "./level-6-questions.ts";
 
-const { all, line } = level5;
+const { all } = level5;
 
 const chart: Chart = {
   zone: "UTC",
@@ -41,7 +41,6 @@ const owes = (name: string) => `${driver(name)}:owes`;
 const drivers = ["ada", "bob", "cy"];
 
 type Side = "debit" | "credit";
-type Keyed = readonly [key: string, entry: NewEntry];
 
 const payout = (name: string, sum: number, side?: Side): NewEntry => ({
   lines: [line(earnings(name), "bank", `${sum} USD`)],
@@ -86,18 +85,6 @@ const entries: readonly Keyed[] = [
 
 /** The entry that the data set `undone` lacks. The undo must judge the sides of the later ones again. */
 export const mistake = { book: "fleet", key: "mistake" };
-
-/** @returns By key, the lines that were booked, or the code of the refusal. */
-async function postEach(books: Books, each: readonly Keyed[]): Promise<Answers> {
-  const answers: Answers = {};
-  for (const [key, entry] of each) {
-    answers[key] = await books.post(key, entry).then(
-      ({ lines, replayed }) => ({ lines, replayed }),
-      (error) => error.code ?? Promise.reject(error),
-    );
-  }
-  return answers;
-}
 
 export async function fill(open: Open): Promise<string> {
   for (let number = 0; number < tenantCount; number += 1)

@@ -5,12 +5,12 @@
  * Never change an entry or a question: the stored answers depend on them.
  */
 import type { Books, Chart, NewEntry } from "../../src/books/index.ts";
-import type { Answers } from "./book-questions.ts";
+import { type Answers, type Keyed, line, postEach } from "./book-questions.ts";
 import type { DefineHalfway, Open } from "./book-sets.ts";
 import * as level5 from "./level-5-questions.ts";
 import * as level7 from "./level-7-questions.ts";
 
-const { all, line } = level5;
+const { all } = level5;
 
 /** A book's first chart needs no count, so the pattern of wallets is in force at once. */
 const chart: Chart = {
@@ -37,8 +37,6 @@ const counted = {
 /** One step of a count joins 256 accounts. */
 const cardCount = 300;
 const branches = ["credit", "credit:acme", "credit:big", "credit:small", "wallets:ada"];
-
-type Keyed = readonly [key: string, entry: NewEntry];
 
 const spend = (card: string, amount: string): NewEntry => ({
   lines: [line(`credit:${card}`, "bank", amount)],
@@ -86,17 +84,9 @@ const afterCount: readonly Keyed[] = [
 /** The entry that the data set `undone` lacks. The later count then meets one account fewer. */
 export const mistake = { book: "issuer", key: "mistake" };
 
-/** @returns By key, the lines that were booked, or the code of the refusal and the name that it blames. */
-async function postEach(books: Books, each: readonly Keyed[]): Promise<Answers> {
-  const answers: Answers = {};
-  for (const [key, entry] of each) {
-    answers[key] = await books.post(key, entry).then(
-      ({ lines, replayed }) => ({ lines, replayed }),
-      (error) => (error.code ? `${error.code} ${error.account}` : Promise.reject(error)),
-    );
-  }
-  return answers;
-}
+/** Also notes the name that each refusal blames. */
+const postBlaming = (books: Books, each: readonly Keyed[]) =>
+  postEach(books, each, ({ code, account }) => `${code} ${account}`);
 
 export async function fill(open: Open, defineHalfway: DefineHalfway): Promise<string> {
   const moment = await level7.fill(open);
@@ -149,14 +139,14 @@ export async function askHistory(open: Open, moment: string): Promise<Answers> {
   const books = await open("issuer");
   const issuer = {
     records: await all(books.records()),
-    retries: await postEach(books, afterCount),
+    retries: await postBlaming(books, afterCount),
   };
   return { ...(await level7.askHistory(open, moment)), issuer };
 }
 
 export async function writeMore(open: Open): Promise<Answers> {
   const books = await open("issuer");
-  const results = await postEach(books, [
+  const results = await postBlaming(books, [
     ["beyond-own-limit", spend("small:cy", "6.01 USD")],
     ["within-own-limit", spend("small:cy", "6 USD")],
     ["beyond-other-currencies", spend("acme:c299", "40.01 EUR")],
@@ -178,9 +168,9 @@ export async function writeMore(open: Open): Promise<Answers> {
 
   // The count goes on from its stored position, and must join each account once.
   const resumed = await open("halfway");
-  const during = await postEach(resumed, [["not-bound-yet", spend("other:ada", "1001 USD")]]);
+  const during = await postBlaming(resumed, [["not-bound-yet", spend("other:ada", "1001 USD")]]);
   await resumed.define(counted);
-  const after = await postEach(resumed, [
+  const after = await postBlaming(resumed, [
     ["beyond", spend("acme:c0", "700.01 USD")],
     ["within", spend("acme:c299", "699 USD")],
   ]);

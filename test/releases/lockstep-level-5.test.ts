@@ -9,7 +9,6 @@ import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
 import { rollupRowsMin } from "../../src/ledger/books/totals/upkeep.ts";
 import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
 import { BookStatus, ItemKind } from "../../src/protocol/books/format.ts";
 import { TotalsFlag } from "../../src/protocol/books/items.ts";
 import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
@@ -18,7 +17,8 @@ import { byDifferences } from "../../src/storage/format.ts";
 import { nightlyTest } from "../support/sweeps.ts";
 import { digestOf, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
-import { Level5Requests, maskRead, type Stage } from "./lockstep-level-5.ts";
+import { Level5Requests, type Stage } from "./lockstep-level-5.ts";
+import { type Way, wayOf } from "./lockstep-ways.ts";
 
 const pinned = {
   all: "9bb374373e0ac31cc8a38960c04dbc53",
@@ -43,10 +43,9 @@ function stateOf({ books, indexes }: StorageEngine, { hasBacklog, awaitsCopies }
 type State = ReturnType<typeof stateOf>;
 
 /** Runs a log, and notes what it has reached. */
-function run(log: keyof typeof logs, how: "twins" | "kernels and restarts") {
-  let engine!: StorageEngine;
+function run(log: keyof typeof logs, how: Way) {
+  const { options, seen } = wayOf(how, 5);
   let machine!: StateMachine;
-  let kernelEntries = 0;
   const merged = new Set<number>();
   const stages = new Map<Stage, State>();
   const checkpoints: State[] = [];
@@ -54,7 +53,7 @@ function run(log: keyof typeof logs, how: "twins" | "kernels and restarts") {
   class Watched extends StateMachine {
     override snapshot(target: Uint32Array, at: number): void {
       super.snapshot(target, at);
-      checkpoints.push(stateOf(engine, this));
+      checkpoints.push(stateOf(seen.engine!, this));
     }
     override open(onDone: () => void) {
       machine = this;
@@ -62,33 +61,16 @@ function run(log: keyof typeof logs, how: "twins" | "kernels and restarts") {
       return super.open(onDone);
     }
   }
-  const onEngine = (opened: StorageEngine): void => {
-    engine = opened;
-    for (const [id, index] of opened.indexes.group.indexes.entries()) {
-      const completeMerge = index.completeMerge.bind(index);
-      index.completeMerge = (...merge) => {
-        if (opened.settings.level.number === 5) merged.add(id);
-        return completeMerge(...merge);
-      };
-    }
-  };
-  const addon = how === "twins" ? null : loadAddon();
-  const bookEntries: NonNullable<typeof addon>["bookEntries"] = (...call) => {
-    const booked = addon!.bookEntries(...call);
-    if (engine.settings.level.number === 5) kernelEntries += booked;
-    return booked;
-  };
-  const requests = new Level5Requests((stage) => stages.set(stage, stateOf(engine, machine)));
+  const requests = new Level5Requests((stage) => stages.set(stage, stateOf(seen.engine!, machine)));
   const lines = transcript(requests[log](), {
+    ...options,
     ...logs[log],
-    releases: [{ StorageEngine, StateMachine: Watched }],
-    restartCheckpoints: how === "twins" ? Number.POSITIVE_INFINITY : 13,
-    machine: { kernels: addon && Object.create(addon, { bookEntries: { value: bookEntries } }) },
-    engine: { opRowsMax: 8192, rowKernels: addon ?? portableRowKernels },
-    onEngine,
-    maskRead,
+    code: { StorageEngine, StateMachine: Watched },
+    onMerge: (id) => {
+      if (seen.engine!.settings.level.number === 5) merged.add(id);
+    },
   });
-  return { lines, requests, engine, merged, stages, checkpoints, restarts, kernelEntries };
+  return { ...seen, engine: seen.engine!, lines, requests, merged, stages, checkpoints, restarts };
 }
 
 describe("books that are raised from level 4", () => {

@@ -101,8 +101,7 @@ nightlyTest.each(["all", "fresh", "largest"] as const)(
   (log) => {
     const options = {
       ...logs[log],
-      releases: [releasedLedger("965224d0")],
-      restartCheckpoints: Number.POSITIVE_INFINITY,
+      code: releasedLedger("965224d0"),
       engine: { opRowsMax },
       maskRead,
     };

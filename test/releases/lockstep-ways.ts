@@ -1,8 +1,7 @@
 /** The two ways in which today's code runs the log of a level. Both must give the same transcript. */
-import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
-import { StorageEngine } from "../../src/storage/engine.ts";
+import type { StorageEngine } from "../../src/storage/engine.ts";
 import type { LockstepOptions } from "./lockstep.ts";
 import { maskRead } from "./lockstep-level-5.ts";
 
@@ -20,7 +19,6 @@ export function wayOf(how: Way, level: number) {
     return booked;
   };
   const options: LockstepOptions = {
-    releases: [{ StorageEngine, StateMachine }],
     restartCheckpoints: how === "twins" ? Number.POSITIVE_INFINITY : 13,
     machine: { kernels: addon && Object.create(addon, { bookEntries: { value: bookEntries } }) },
     engine: { opRowsMax, rowKernels: addon ?? portableRowKernels },

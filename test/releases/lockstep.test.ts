@@ -19,7 +19,7 @@ import { StorageEngine } from "../../src/storage/engine.ts";
 import { Kind } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { digestOf, type LedgerCode, releasedLedger, transcript } from "./lockstep.ts";
+import { digestOf, releasedLedger, transcript } from "./lockstep.ts";
 import { BookRequests, plainRequestsFirst } from "./lockstep-books.ts";
 import { lockstepRequests, narrowRequests } from "./lockstep-requests.ts";
 import { lastRelease, releasedLevel } from "./modules.ts";
@@ -40,10 +40,6 @@ const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";
 
 const requests = lockstepRequests(1, 300);
 
-const today: LedgerCode = { StorageEngine, StateMachine };
-
-const never = Number.POSITIVE_INFINITY;
-
 /** Each level begins amid the holds and merges of the one before. The budget makes pages be written early. */
 function upgradesTo(level: number): Map<number, FormatSettings> {
   const upgrades = new Map<number, FormatSettings>();
@@ -56,17 +52,14 @@ function upgradesTo(level: number): Map<number, FormatSettings> {
 test("the requests reach what level 1 fixes", () => {
   let engine!: StorageEngine;
   let merges = 0;
-  const onEngine = (opened: StorageEngine): void => {
-    engine = opened;
-    for (const index of opened.indexes.group.indexes) {
-      const completeMerge = index.completeMerge.bind(index);
-      index.completeMerge = (...merge) => {
-        merges += 1;
-        return completeMerge(...merge);
-      };
-    }
-  };
-  const lines = transcript(requests, { releases: [today], restartCheckpoints: never, onEngine });
+  const lines = transcript(requests, {
+    onEngine: (opened) => {
+      engine = opened;
+    },
+    onMerge: () => {
+      merges += 1;
+    },
+  });
   const { pagesMoved, tables } = engine.summary();
   expect(merges).toBeGreaterThan(20);
   expect(pagesMoved).toBeGreaterThan(0);
@@ -80,12 +73,12 @@ test("the requests reach what level 1 fixes", () => {
 });
 
 test("level 1 has its pinned digest across restarts", () => {
-  const lines = transcript(requests, { releases: [today], restartCheckpoints: 11 });
+  const lines = transcript(requests, { restartCheckpoints: 11 });
   expect([1, digestOf(lines.join("\n"))]).toEqual(pinned[0]);
 });
 
 test.each(pinned)("level %d has its pinned digest", (level, digest) => {
-  const options = { releases: [today], restartCheckpoints: never, upgrades: upgradesTo(level) };
+  const options = { upgrades: upgradesTo(level) };
   expect(digestOf(transcript(requests, options).join("\n"))).toBe(digest);
 });
 
@@ -101,7 +94,6 @@ test.each(pinned)("level %d keeps the limits that no transcript reaches", (level
 test("level 3 has its pinned digest for rows that are packed", () => {
   let engine!: StorageEngine;
   const lines = transcript(narrowRequests(), {
-    releases: [today],
     restartCheckpoints: 2,
     upgrades: new Map([[3, settingsOf(formatLevel(3)!)]]),
     onEngine: (opened) => {
@@ -121,8 +113,7 @@ test("level 3 has its pinned digest for rows that are packed", () => {
 
 nightlyTest("the last release gives the digest that is pinned for its level", () => {
   const level = releasedLevel[lastRelease];
-  const releases = [releasedLedger(lastRelease)];
-  const options = { releases, restartCheckpoints: never, upgrades: upgradesTo(level) };
+  const options = { code: releasedLedger(lastRelease), upgrades: upgradesTo(level) };
   expect(pinned).toContainEqual([level, digestOf(transcript(requests, options).join("\n"))]);
 });
 
@@ -131,21 +122,13 @@ test("books, the feed and copies have their pinned digest at level 4, across res
   const books = new BookRequests();
   const merged = new Set<number>();
   let engine!: StorageEngine;
-  const onEngine = (opened: StorageEngine): void => {
-    engine = opened;
-    for (const [id, index] of opened.indexes.group.indexes.entries()) {
-      const completeMerge = index.completeMerge.bind(index);
-      index.completeMerge = (...merge) => {
-        merged.add(id);
-        return completeMerge(...merge);
-      };
-    }
-  };
   const lines = transcript(books.all(), {
     upgrades,
-    releases: [today],
     restartCheckpoints: 17,
-    onEngine,
+    onEngine: (opened) => {
+      engine = opened;
+    },
+    onMerge: (id) => merged.add(id),
   });
   expect(digestOf(lines.join("\n"))).toBe(pinnedBooks);
 
@@ -173,20 +156,17 @@ test("a changed layout shows", () => {
       target[at + this.snapshotWords - 1] = 1;
     }
   }
-  const releases = [{ StorageEngine, StateMachine: OtherSnapshot }];
-  const lines = transcript(requests.slice(0, 20), { releases, restartCheckpoints: never });
-  const unchanged = transcript(requests.slice(0, 20), {
-    releases: [today],
-    restartCheckpoints: never,
-  });
+  const code = { StorageEngine, StateMachine: OtherSnapshot };
+  const lines = transcript(requests.slice(0, 20), { code });
+  const unchanged = transcript(requests.slice(0, 20));
   const changed = lines.filter((line, index) => line !== unchanged[index]);
   expect(changed).not.toEqual([]);
   expect(changed.filter((line) => !line.startsWith("root"))).toEqual([]);
 });
 
 nightlyTest("restarts do not show at the latest level", () => {
-  const options = { releases: [today], upgrades: upgradesTo(levelLatest.number) };
+  const options = { upgrades: upgradesTo(levelLatest.number) };
   expect(transcript(requests, { ...options, restartCheckpoints: 9 })).toEqual(
-    transcript(requests, { ...options, restartCheckpoints: never }),
+    transcript(requests, options),
   );
 });

@@ -11,11 +11,11 @@ import type { FormatSettings } from "../../src/core/format-level.ts";
 import { messageSizeMax } from "../../src/core/limits.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
 import {
-  type StateMachine,
+  StateMachine,
   type StateMachineOptions,
   unanswered,
 } from "../../src/ledger/state-machine.ts";
-import type { StorageEngine } from "../../src/storage/engine.ts";
+import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
 import { BundleOperation } from "../reference/books/bundles.ts";
 import { BookOperation } from "../reference/books/wire.ts";
@@ -34,6 +34,8 @@ export interface LedgerCode {
   readonly QueryRun?: typeof QueryRun;
 }
 
+const today: LedgerCode = { StorageEngine, StateMachine };
+
 export function releasedLedger(release: ReleaseName): LedgerCode {
   return {
     ...releasedModule<Pick<LedgerCode, "StorageEngine">>(release, "storage/engine.js"),
@@ -43,14 +45,16 @@ export function releasedLedger(release: ReleaseName): LedgerCode {
 }
 
 export interface LockstepOptions {
-  /** Each restart opens the file with the next of these, in a circle. */
-  readonly releases: readonly LedgerCode[];
-  /** The process restarts at every so many checkpoints. It must not show in the transcript. */
-  readonly restartCheckpoints: number;
+  /** Default: today's. */
+  readonly code?: LedgerCode;
+  /** The process restarts at every so many checkpoints. It must not show in the transcript. Default: never. */
+  readonly restartCheckpoints?: number;
   /** `upgrade` ops, by the number of the request that they precede. */
   readonly upgrades?: ReadonlyMap<number, FormatSettings>;
   /** Sees each engine before it opens the file. */
   readonly onEngine?: (engine: StorageEngine) => void;
+  /** Hears of each merge of an index that is complete. */
+  readonly onMerge?: (indexId: number) => void;
   /** Options in which replicas may differ, such as kernels. They must not show in the transcript. */
   readonly machine?: Partial<StateMachineOptions>;
   readonly engine?: Partial<ConstructorParameters<typeof StorageEngine>[0]>;
@@ -73,7 +77,7 @@ const replyBytes = new Uint8Array(reply.buffer);
  */
 export function transcript(
   requests: Iterable<TimedRequest, unknown, Uint8Array>,
-  options: LockstepOptions,
+  options: LockstepOptions = {},
 ): string[] {
   return new Run(options).play(requests);
 }
@@ -88,8 +92,6 @@ export class Run {
   private readonly root = new Uint32Array(rootWords);
   protected engine!: StorageEngine;
   protected machine!: StateMachine;
-  private code!: LedgerCode;
-  private starts = 0;
   protected op = 0;
   protected lastNs = 0n;
   /** The op of the checkpoint that is being written, or 0. */
@@ -138,7 +140,7 @@ export class Run {
       );
       const size = machine.commit();
       return size === unanswered
-        ? answerAlone(machine, () => void file.tick(), undefined, this.code.QueryRun)
+        ? answerAlone(machine, () => void file.tick(), undefined, this.options.code?.QueryRun)
         : replyBytes.subarray(0, size);
     };
     // A page of books ends early after many reads from disk. Warm caches keep that out of the transcript.
@@ -161,7 +163,8 @@ export class Run {
       this.trailers().map((words) => ({ words, length: words.length * 4 })),
     );
     this.frozenOp = op;
-    if ((op / checkpointInterval) % this.options.restartCheckpoints !== 0) return;
+    const { restartCheckpoints = Number.POSITIVE_INFINITY } = this.options;
+    if ((op / checkpointInterval) % restartCheckpoints !== 0) return;
     this.durable();
     this.file.crash();
     this.start();
@@ -188,9 +191,7 @@ export class Run {
   }
 
   protected start(): void {
-    const { releases, onEngine, cutRows = runs.cutRows } = this.options;
-    const code = releases[this.starts % releases.length]!;
-    this.starts += 1;
+    const { code = today, onEngine, onMerge, cutRows = runs.cutRows } = this.options;
     const allocateWords = (count: number): Uint32Array => new Uint32Array(count);
     const engine = new code.StorageEngine({
       io: this.file,
@@ -214,6 +215,13 @@ export class Run {
       ...this.options.engine,
     });
     onEngine?.(engine);
+    for (const [id, index] of engine.indexes.group.indexes.entries()) {
+      const completeMerge = index.completeMerge.bind(index);
+      index.completeMerge = (...merge) => {
+        onMerge?.(id);
+        return completeMerge(...merge);
+      };
+    }
     this.wait((onDone) => {
       engine.open(this.root, (error) => {
         assert(error === null, `the checkpoint opens: ${error}`);
@@ -226,7 +234,6 @@ export class Run {
     });
     if (this.op > 0) assert(machine.restore(engine.trailer(0).words, 0), "the snapshot is read");
     this.wait((onDone) => machine.open(onDone));
-    this.code = code;
     this.engine = engine;
     this.machine = machine;
   }

@@ -1,16 +1,20 @@
 /** The tools read the frozen backup of every release. They neither change it, nor raise the files that they make of it. */
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { projectRoot } from "../../src/service/project-root.ts";
 import { all, codeOf } from "../books/shop.ts";
-import { lastRelease, type Release, releasedLevel, releasedMain } from "../releases/released.ts";
+import {
+  lastRelease,
+  type Release,
+  releasedLevel,
+  releasedMain,
+  unpacked,
+} from "../releases/released.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
-import { cleanUp, pacioli, temporaryFolder } from "../support/processes/server.ts";
+import { cleanUp, pacioli } from "../support/processes/server.ts";
 import { firstInCi } from "../support/sweeps.ts";
 import { inspect, restore } from "./restoring.ts";
 import { attempt, fresh } from "./undo-entries.ts";
@@ -32,9 +36,7 @@ function digestsOf(folder: string): string[] {
 function backupOf(release: Release): string {
   const [archive, name] =
     release === "c05a9a5" ? ["c05a9a5-backup", "c05a9a5-backup"] : ["books", "backup"];
-  const cwd = temporaryFolder();
-  const path = join(projectRoot, "test", "releases", release, `${archive}.tar.xz`);
-  execFileSync("tar", ["-xJf", path, name], { cwd });
+  const cwd = unpacked(`${release}/${archive}.tar.xz`, name);
   const digests = digestsOf(cwd);
   onTestFinished(() => expect(digestsOf(cwd)).toEqual(digests));
   return join(cwd, name);
