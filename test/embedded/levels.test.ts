@@ -1,11 +1,14 @@
 /** The format level at which an embedded ledger opens, and what it says about it. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { Replica } from "../../src/consensus/replica.ts";
 import { levelLatest, levelServed } from "../../src/core/format-level.ts";
-import { openLedger } from "../../src/embedded/ledger.ts";
+import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
+import { makeAccount, makeQueryFilter } from "../reference/make.ts";
 import { lastRelease, releasedModule } from "../releases/modules.ts";
+import { levelsInFile } from "../support/processes/levels.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
@@ -18,29 +21,40 @@ const released = releasedModule<{ openLedger: typeof openLedger }>(
 );
 const newPath = (): string => join(temporaryFolder(), "books.pacioli");
 
-/** Opens the ledger for one lookup. Returns its level, its warnings about that, and the requests that it dropped. */
+/** The number of accounts in each file. */
+const accountCounts = new Map<string, number>();
+
+/** Checks that the file has the accounts of all earlier visits, adds one, and closes the ledger. */
+async function addAccount(ledger: Ledger, path: string): Promise<void> {
+  const count = accountCounts.get(path) ?? 0;
+  expect(await ledger.queryAccounts(makeQueryFilter())).toHaveLength(count);
+  await ledger.createAccounts([makeAccount(BigInt(count + 1))]);
+  accountCounts.set(path, count + 1);
+  await ledger.close();
+}
+
+/** Returns the level of the ledger, its warnings about that, and the requests that it dropped. */
 async function visit(path: string, options: { levelMax?: number } = {}) {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   const onMessage = vi.spyOn(Replica.prototype, "onMessage");
-  const ledger = await openLedger(path, options);
-  await ledger.lookupAccounts([1n]);
-  await ledger.close();
+  await addAccount(await openLedger(path, options), path);
   const { levels, requests } = onMessage.mock.contexts[0] as Replica;
-  const warnings = warn.mock.calls.map(([text]) => `${text}`).filter((text) => /level/.test(text));
+  const warnings = warn.mock.calls.filter(([text]) => /level/.test(`${text}`));
   vi.restoreAllMocks();
+  if (path !== ":memory:") expect((await levelsInFile(path)).levelNeeded).toBe(levels.level);
   return { level: levels.level, warnings, dropped: requests.counters.dropped };
 }
 
 async function visitWithLastRelease(path: string, options: { levelMax?: number } = {}) {
-  const ledger = await released.openLedger(path, options);
-  await ledger.lookupAccounts([1n]);
-  await ledger.close();
+  await addAccount(await released.openLedger(path, options), path);
 }
 
 const raised = { level: latest, warnings: [], dropped: 0 };
 const held = {
   level: served,
-  warnings: [expect.stringMatching(/stays at format level 8.*open it with levelMax: 9/)],
+  warnings: [
+    [expect.stringMatching(/stays at format level 8.*open it with levelMax: 9/), "PacioliWarning"],
+  ],
   dropped: 0,
 };
 
@@ -52,6 +66,14 @@ test("a new ledger takes its first request at once, at the latest level", async 
 test.each([{}, { levelMax: 3 }])("a file that 0.6.0 made with %j rises", async (options) => {
   const path = newPath();
   await visitWithLastRelease(path, options);
+  expect(await visit(path)).toEqual(raised);
+});
+
+test("a file of 0.6.0 can go back while levelMax holds it, and rises without the option", async () => {
+  const path = newPath();
+  await visitWithLastRelease(path);
+  expect(await visit(path, { levelMax: served })).toEqual(held);
+  await visitWithLastRelease(path);
   expect(await visit(path)).toEqual(raised);
 });
 
@@ -69,4 +91,10 @@ test("levelMax 7 is refused with advice, and leaves no file behind", async () =>
     /^levelMax: 7 is below format level 8, .* remove the option, or give 8 /,
   );
   expect(existsSync(path)).toBe(false);
+});
+
+test.each([0, latest + 1, 1.5, "9"])("openLedger rejects levelMax %j", async (levelMax) => {
+  await expect(openLedger(":memory:", { levelMax: levelMax as number })).rejects.toThrow(
+    `levelMax must be a whole number from ${served} to ${latest}`,
+  );
 });

@@ -1,14 +1,12 @@
-/** Format levels of single servers and embedded files, and what `status`, `inspect`, `restore` and `resize` do with them. */
+/** Format levels of single servers, and what `status`, `inspect`, `restore` and `resize` do with them. */
 
 import { execFileSync } from "node:child_process";
-import { join } from "node:path";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
-import { releasedModule } from "../releases/modules.ts";
 import { lastRelease, releasedLevel, releasedMain } from "../releases/released.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { assertIntact } from "../support/processes/file-damage.ts";
@@ -19,7 +17,6 @@ import {
   freshDataFile,
   ServerProcess,
   type StartOptions,
-  temporaryFolder,
 } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
 
@@ -156,45 +153,6 @@ test("a cluster that a resize makes of the last release's file is not held back"
   expect(grown).toMatchObject({ status: 0 });
   for (const each of three)
     expect(await levelsInFile(each)).toMatchObject({ levelNeeded: old, levelMaxDefault: null });
-});
-
-test("an embedded file is raised when it opens, unless levelMax holds it or was given at its creation", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const folder = temporaryFolder();
-  const paid = new Map<string, number>();
-  async function levelAfter(name: string, open: typeof openLedger, levelMax?: number) {
-    const ledger = await open(join(folder, name), { levelMax });
-    paid.set(name, await pay(ledger, paid.get(name) ?? 0, 1));
-    await ledger.close();
-    return (await levelsInFile(join(folder, name))).levelNeeded;
-  }
-  const openOld = releasedModule<{ openLedger: typeof openLedger }>(
-    lastRelease,
-    "embedded/index.js",
-  ).openLedger;
-  expect(await levelAfter("new", openLedger)).toBe(latest);
-  expect(warn).not.toHaveBeenCalledWith(expect.stringContaining("levelMax"), "PacioliWarning");
-
-  expect(await levelAfter("old", openOld)).toBe(old);
-  expect(await levelAfter("old", openLedger, old)).toBe(old);
-  expect(warn).toHaveBeenCalledWith(
-    expect.stringContaining(`open it with levelMax: ${latest}`),
-    "PacioliWarning",
-  );
-  expect(await levelAfter("old", openOld)).toBe(old);
-  expect(await levelAfter("old", openLedger)).toBe(latest);
-
-  expect(await levelAfter("held", openLedger, old)).toBe(old);
-  expect(await levelAfter("held", openLedger)).toBe(old);
-  expect(await levelAfter("held", openOld)).toBe(old);
-  expect(await levelAfter("held", openLedger, latest)).toBe(latest);
-});
-
-test.each([0, latest + 1, 1.5, "9"])("openLedger rejects levelMax %j", async (levelMax) => {
-  await expect(openLedger(":memory:", { levelMax: levelMax as number })).rejects.toThrow(
-    `levelMax must be a whole number from ${old} to ${latest}`,
-  );
 });
 
 test("a level that is no longer served is refused with advice, and the file stays as it is", async () => {
