@@ -8,6 +8,7 @@ import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, bob, chart, fees, line } from "../books/shop.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 const folder = temporaryFolder();
 const memo = '=1+1;@x,"y"\n -2\u001b[2J\u009b\u202e';
@@ -21,15 +22,10 @@ function saved(name: string, text: string | Buffer): string {
 }
 
 async function command(...args: string[]) {
-  const out: string[] = [];
-  const error: string[] = [];
+  const { terminal, printed } = recordingTerminal();
   const place = args.some((arg) => arg.startsWith("--file")) ? [] : [`--addresses=${port}`];
-  const code = await run(["books", ...args, ...place], {
-    out: (text) => out.push(text),
-    error: (text) => error.push(text),
-    interactive: false,
-  });
-  return { code, out: out.join(""), error: error.join("") };
+  const code = await run(["books", ...args, ...place], terminal);
+  return { code, ...printed };
 }
 
 async function printed(...args: string[]): Promise<string> {

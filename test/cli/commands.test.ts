@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../src/protocol/release.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 const latest = levelLatest.number;
 const names = [
@@ -35,18 +36,9 @@ const names = [
 ];
 
 async function pacioli(...args: string[]): Promise<{ code: number; out: string; error: string }> {
-  let out = "";
-  let error = "";
-  const code = await run(args, {
-    out: (text) => {
-      out += text;
-    },
-    error: (text) => {
-      error += text;
-    },
-    interactive: false,
-  });
-  return { code, out, error };
+  const { terminal, printed } = recordingTerminal();
+  const code = await run(args, terminal);
+  return { code, ...printed };
 }
 
 let folder = "";

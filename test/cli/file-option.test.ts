@@ -9,6 +9,7 @@ import { openBooks } from "../../src/books/index.ts";
 import { run } from "../../src/cli/run.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 afterAll(cleanUp);
 
@@ -23,13 +24,9 @@ const headers = { "content-type": "application/json" };
 const sale = { lines: [{ debit: "bank", credit: "sales", amount: "12.50 USD" }] };
 
 async function pacioli(...args: string[]) {
-  const [out, error]: string[][] = [[], []];
-  const code = await run(args, {
-    interactive: false,
-    out: (text) => void out!.push(text),
-    error: (text) => void error!.push(text),
-  });
-  return { code, out: out!.join(""), error: error!.join("") };
+  const { terminal, printed } = recordingTerminal();
+  const code = await run(args, terminal);
+  return { code, ...printed };
 }
 
 const refusal = (text: string) => ({ code: 1, out: "", error: `pacioli: ${text}\n` });

@@ -14,6 +14,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {
@@ -25,24 +26,14 @@ afterAll(async () => {
 });
 
 async function script(text: string | Buffer[], keepGoing = false, isFile = false) {
-  let out = "";
-  let error = "";
-  const terminal: Terminal = {
-    out: (part) => {
-      out += part;
-    },
-    error: (part) => {
-      error += part;
-    },
-    interactive: false,
-  };
+  const { terminal, printed } = recordingTerminal();
   const shell = new Shell(ledger, terminal, true, { script: true, keepGoing });
   await readScript(
     shell,
     Readable.from(typeof text === "string" ? [Buffer.from(text)] : text),
     isFile,
   );
-  return { out, error, failures: shell.failures };
+  return { ...printed, failures: shell.failures };
 }
 
 /** Those of the accounts that exist. */

@@ -14,6 +14,7 @@ import { rowsForPeople } from "../../src/tools/shell/print.ts";
 import { type Editor, Search } from "../../src/tools/shell/search.ts";
 import { Shell } from "../../src/tools/shell/shell.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {
@@ -35,24 +36,14 @@ const left = "\u001b[D";
 
 /** A shell that gets these keys, and what it answered. */
 async function type(...keys: string[]): Promise<{ out: string; error: string; shell: Shell }> {
-  let out = "";
-  let error = "";
-  const terminal: Terminal = {
-    out: (text) => {
-      out += text;
-    },
-    error: (text) => {
-      error += text;
-    },
-    interactive: true,
-  };
+  const { terminal, printed } = recordingTerminal(true);
   const shell = new Shell(ledger, terminal, true);
   const input = new PassThrough();
   const done = readTerminal(shell, terminal, input, new PassThrough().resume());
   for (const key of keys) input.write(key);
   input.write(`exit${enter}`);
   await done;
-  return { out, error, shell };
+  return { ...printed, shell };
 }
 
 describe("the history", () => {

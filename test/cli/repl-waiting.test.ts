@@ -3,11 +3,11 @@ import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterEach, expect, test, vi } from "vitest";
 import { headerSize } from "../../src/core/limits.ts";
-import type { Terminal } from "../../src/formats/terminal/terminal.ts";
 import { readTerminal } from "../../src/tools/shell/input.ts";
 import { Shell } from "../../src/tools/shell/shell.ts";
 import { connect, endAll, requests, start, until } from "../client/harness.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 // Where the history goes.
 process.env["XDG_STATE_HOME"] = temporaryFolder();
@@ -21,14 +21,7 @@ test.each([
 ])("%s ends it, and it tells the ids that it gave", async (_, keys) => {
   const replica = await start();
   replica.onRequest = () => {};
-  let error = "";
-  const terminal: Terminal = {
-    out: () => {},
-    error: (text) => {
-      error += text;
-    },
-    interactive: true,
-  };
+  const { terminal, printed } = recordingTerminal(true);
   const shell = new Shell(connect([replica]), terminal, false);
   const input = new PassThrough();
   const done = readTerminal(shell, terminal, input, new PassThrough().resume());
@@ -48,5 +41,5 @@ test.each([
     const view = new DataView(buffer, headerSize + 128 * index);
     return (view.getBigUint64(8, true) << 64n) | view.getBigUint64(0, true);
   });
-  expect(error).toContain(`were sent with id=${sent[0]}, id=${sent[1]}, in that order.`);
+  expect(printed.error).toContain(`were sent with id=${sent[0]}, id=${sent[1]}, in that order.`);
 });

@@ -19,6 +19,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {
@@ -32,18 +33,12 @@ afterAll(async () => {
 });
 
 function shell(json = false): { shell: Shell; out: () => string; error: () => string } {
-  let out = "";
-  let error = "";
-  const terminal: Terminal = {
-    out: (text) => {
-      out += text;
-    },
-    error: (text) => {
-      error += text;
-    },
-    interactive: false,
+  const { terminal, printed } = recordingTerminal();
+  return {
+    shell: new Shell(ledger, terminal, json),
+    out: () => printed.out,
+    error: () => printed.error,
   };
-  return { shell: new Shell(ledger, terminal, json), out: () => out, error: () => error };
 }
 
 describe("statements", () => {

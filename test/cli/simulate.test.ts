@@ -1,6 +1,7 @@
 /** Options of `simulate` that make no sense together are refused before anything runs. */
 import { expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 
 test.each([
   ["--log", "--log applies to one seed; give --seed=N as well."],
@@ -19,14 +20,7 @@ test.each([
   ["--canaries --record --replicas=5", "--replicas does not apply to --record"],
   ["--canaries --record --ci --canary=forget-view", "--canary does not apply to --ci"],
 ])("%s is refused", async (options, reason) => {
-  let said = "";
-  const terminal = {
-    out: () => {},
-    error: (text: string) => {
-      said += text;
-    },
-    interactive: false,
-  };
+  const { terminal, printed } = recordingTerminal();
   expect(await run(["simulate", ...options.split(" ")], terminal)).not.toBe(0);
-  expect(said).toContain(reason);
+  expect(printed.error).toContain(reason);
 });

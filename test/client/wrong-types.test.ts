@@ -2,26 +2,13 @@
 /** Programs tell a value of a wrong type from one out of range by the error's class, for every field and also in a call of one event. */
 import { afterAll, expect, test } from "vitest";
 import { type Account, createClient } from "../../src/client/index.ts";
+import { makeAccount } from "../reference/make.ts";
 
 /** Nothing of these calls is sent, so nobody has to listen. */
 const client = createClient({ cluster_id: 0n, replica_addresses: ["3001"] });
 afterAll(() => client.destroy());
 
-const account: Account = {
-  id: 1n,
-  debits_pending: 0n,
-  debits_posted: 0n,
-  credits_pending: 0n,
-  credits_posted: 0n,
-  user_data_128: 0n,
-  user_data_64: 0n,
-  user_data_32: 0,
-  reserved: 0,
-  ledger: 1,
-  code: 1,
-  flags: 0,
-  timestamp: 0n,
-};
+const account = makeAccount(1n);
 
 test.each(Object.keys(account))("%s", async (field) => {
   const call = (value: unknown) => client.createAccounts([{ ...account, [field]: value }]);

@@ -1,5 +1,4 @@
 /** The format level at which an embedded ledger opens, and what it says about it. */
-
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";

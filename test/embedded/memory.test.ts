@@ -4,7 +4,6 @@ import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import {
-  type Account,
   AccountFilterFlags,
   AccountFlags,
   type Transfer,
@@ -14,33 +13,14 @@ import { Prng } from "../../src/core/prng.ts";
 import { ErrorCodes } from "../../src/core/request-error.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
-const plain = { user_data_128: 0n, user_data_64: 0n, user_data_32: 0, timestamp: 0n };
-const balances = { debits_pending: 0n, debits_posted: 0n, credits_pending: 0n, credits_posted: 0n };
-
-function account(id: bigint, flags = 0): Account {
-  return { ...plain, ...balances, id, reserved: 0, ledger: 1, code: 1, flags };
-}
-
-function transfer(id: bigint, more: Partial<Transfer> = {}): Transfer {
-  return {
-    ...plain,
-    id,
-    debit_account_id: 1n,
-    credit_account_id: 2n,
-    amount: 1n,
-    pending_id: 0n,
-    timeout: 0,
-    ledger: 1,
-    code: 1,
-    flags: 0,
-    ...more,
-  };
-}
+const account = (id: bigint, flags = 0) => makeAccount(id, { flags });
+const transfer = (id: bigint, more?: Partial<Transfer>) => makeTransfer(id, 1n, 2n, 1n, more);
 
 /** Batches that collide: repeated ids, limits that are reached, holds that are settled twice, chains that break. */
 function randomTransfers(random: Prng, count: number): Transfer[] {

@@ -34,6 +34,15 @@ function batch(session: RawSession, n: number, fields: Partial<Transfer> = {}): 
   return session.buildBatches(Operation.createTransfers, [encodeArray(transferCodec, transfers)]);
 }
 
+/** Registers a session, and creates the two accounts. */
+async function withAccounts(server: ServerProcess): Promise<RawSession> {
+  const session = await RawSession.register(server.port);
+  await session.call(Operation.createAccounts, [
+    encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+  ]);
+  return session;
+}
+
 async function payer(session: RawSession): Promise<Account> {
   const body = await session.call(Operation.lookupAccounts, [encodeArray(idCodec, [1n])]);
   const batches = splitReply(Operation.lookupAccounts, body)!;
@@ -55,10 +64,7 @@ test.each(cases)(
     const path = freshDataFile();
     const fileSizeMax = statSync(path).size + roomBytes;
     const server = await ServerProcess.start(path, { backend, fileSizeMax });
-    const session = await RawSession.register(server.port);
-    await session.call(Operation.createAccounts, [
-      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-    ]);
+    const session = await withAccounts(server);
     let acknowledged = 0;
     let request = batch(session, 0);
     try {
@@ -101,10 +107,7 @@ nightlyTest(
     const path = freshDataFile();
     const fileSizeMax = statSync(path).size + 30 * mebibyte;
     const server = await ServerProcess.start(path, { fileSizeMax });
-    const writer = await RawSession.register(server.port);
-    await writer.call(Operation.createAccounts, [
-      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-    ]);
+    const writer = await withAccounts(server);
     let sent = 0;
     const fill = async (): Promise<void> => {
       for (; ; sent += 1) await writer.roundTrip(batch(writer, sent));
@@ -141,10 +144,7 @@ nightlyTest(
     const path = freshDataFile();
     const fileSizeMax = statSync(path).size + 30 * mebibyte;
     const server = await ServerProcess.start(path, { fileSizeMax });
-    const writer = await RawSession.register(server.port);
-    await writer.call(Operation.createAccounts, [
-      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-    ]);
+    const writer = await withAccounts(server);
     const timeout = 8;
     const fill = async (): Promise<void> => {
       for (let sent = 0; ; sent += 1) {

@@ -13,6 +13,7 @@
  * emptied instead of repaired. Standbys are outside of the budget: no replica depends on their data.
  */
 import { assert } from "../../src/core/assert.ts";
+import { bitCount } from "../../src/core/bits.ts";
 import { replySlotSize, sectorSize } from "../../src/core/limits.ts";
 import { type DataFileLayout, headersPerSector, prepareSlotSize } from "../../src/wal/data-file.ts";
 
@@ -217,10 +218,4 @@ export class Atlas {
     }
     return true;
   }
-}
-
-function bitCount(mask: number): number {
-  let count = 0;
-  for (let rest = mask; rest !== 0; rest &= rest - 1) count += 1;
-  return count;
 }

@@ -9,6 +9,7 @@ import { afterAll, expect, test } from "vitest";
 import { inspectFile } from "../../src/tools/inspect/inspect.ts";
 import { runRecordedSeed } from "../support/recorded-seed.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
+import { recordingTerminal } from "../support/terminal.ts";
 import { expiresLate } from "./canaries/ledger.ts";
 import { loseRepeatedReply } from "./canaries/sessions.ts";
 import { type DriverOptions, drive } from "./driver.ts";
@@ -26,16 +27,7 @@ interface Printed {
 }
 
 async function simulate(seed: bigint, options: Partial<DriverOptions>): Promise<Printed> {
-  const printed = { out: "", error: "" };
-  const terminal = {
-    interactive: false,
-    out: (text: string) => {
-      printed.out += text;
-    },
-    error: (text: string) => {
-      printed.error += text;
-    },
-  };
+  const { terminal, printed } = recordingTerminal();
   const code = await drive(
     {
       seed,

@@ -5,25 +5,8 @@ import { type Completion, Errno } from "../../src/io/io.ts";
 import { IntegrityCheck } from "../../src/storage/checkpoint/integrity-check.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { FatalCode } from "../../src/storage/options.ts";
-import { clusterId, type Load, type Machine, World } from "./world.ts";
-
-const load: Load = { seed: 11, interval: 4, rowsMax: 1200, touchesMax: 30, accountsMax: 600 };
-const machine: Machine = {
-  seed: 3,
-  cacheBytes: 0,
-  pageCopyBytes: 1 << 20,
-  recentBlocks: 0,
-  ticksMax: 3,
-};
-
-/** Several checkpoints, the last of them durable, nothing in flight. */
-function settled(): World {
-  const world = new World(load, machine);
-  while (world.op < 12) world.step();
-  world.finishCheckpoint();
-  world.file.settle();
-  return world;
-}
+import { load, machine, settled } from "./settled-world.ts";
+import { clusterId, World } from "./world.ts";
 
 describe("a flipped bit", () => {
   test("is found in every live block, and named", () => {

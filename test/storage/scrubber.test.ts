@@ -16,25 +16,8 @@ import { TestTime } from "../replica/harness.ts";
 import { noZones } from "../replica/repair-net.ts";
 import { pair } from "./repair-worlds.ts";
 import { RunWorld } from "./run-world.ts";
-import { type Load, type Machine, World } from "./world.ts";
-
-const load: Load = { seed: 11, interval: 4, rowsMax: 1200, touchesMax: 30, accountsMax: 600 };
-const machine: Machine = {
-  seed: 3,
-  cacheBytes: 0,
-  pageCopyBytes: 1 << 20,
-  recentBlocks: 0,
-  ticksMax: 3,
-};
-
-/** Several checkpoints, the last of them durable, nothing in flight. */
-function settled(): World {
-  const world = new World(load, machine);
-  while (world.op < 12) world.step();
-  world.finishCheckpoint();
-  world.file.settle();
-  return world;
-}
+import { settled } from "./settled-world.ts";
+import type { World } from "./world.ts";
 
 function rot(world: World, addresses: readonly number[]): void {
   for (const address of addresses) {

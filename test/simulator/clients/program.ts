@@ -25,6 +25,7 @@ import { isDiskNotice } from "../../../src/wire/disk-notice.ts";
 import { Command, evictionHeader, frame, requestHeader } from "../../../src/wire/header.ts";
 import { lanesMax } from "../../../src/wire/window.ts";
 import { readInteger } from "../../reference/codec.ts";
+import { makeAccount, makeTransfer } from "../../reference/make.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { hex } from "../checkers/prepare.ts";
 import type { Pause, World } from "../interfaces.ts";
@@ -361,7 +362,7 @@ export class Program {
   private createAccounts(doubtful: Fact<Account>[]): void {
     const { accounts, random } = this;
     const fresh = Array.from({ length: random.range(doubtful.length > 0 ? 0 : 1, 3) }, () =>
-      accounts.ask({ ...noAccount, id: this.newId() }),
+      accounts.ask(makeAccount(this.newId())),
     );
     this.create(accounts, forms.createAccounts, doubtful, fresh);
   }
@@ -378,7 +379,7 @@ export class Program {
       const amount = BigInt(random.range(1, 1000));
       const id = this.nextId;
       this.nextId = this.newId();
-      return transfers.ask({ ...noTransfer, id, debit_account_id, credit_account_id, amount });
+      return transfers.ask(makeTransfer(id, debit_account_id, credit_account_id, amount));
     });
     this.queue ??= this.createClient();
     const onEnd = this.order.write(fresh[0]!.event.id);
@@ -529,35 +530,3 @@ const expected: ReadonlySet<string> = new Set([
   ErrorCodes.ERR_TIMEOUT,
   ErrorCodes.ERR_ABORTED,
 ]);
-
-const noAccount: Account = {
-  id: 0n,
-  debits_pending: 0n,
-  debits_posted: 0n,
-  credits_pending: 0n,
-  credits_posted: 0n,
-  user_data_128: 0n,
-  user_data_64: 0n,
-  user_data_32: 0,
-  reserved: 0,
-  ledger: 1,
-  code: 1,
-  flags: 0,
-  timestamp: 0n,
-};
-
-const noTransfer: Transfer = {
-  id: 0n,
-  debit_account_id: 0n,
-  credit_account_id: 0n,
-  amount: 0n,
-  pending_id: 0n,
-  user_data_128: 0n,
-  user_data_64: 0n,
-  user_data_32: 0,
-  timeout: 0,
-  ledger: 1,
-  code: 1,
-  flags: 0,
-  timestamp: 0n,
-};

@@ -1,7 +1,7 @@
 /** A seed that a deliberate mistake makes fail, made smaller, and run again from what was printed. */
 import { expect, test } from "vitest";
-import type { Terminal } from "../../../src/formats/terminal/terminal.ts";
 import { nightlyTest } from "../../support/sweeps.ts";
+import { recordingTerminal } from "../../support/terminal.ts";
 import { canaries } from "../canaries/all.ts";
 import { createLoad } from "../clients/load.ts";
 import { Simulation } from "../simulation.ts";
@@ -13,22 +13,15 @@ async function shrunk(
   replicas: number,
   canary: string | undefined,
 ): Promise<{ code: number; text: string; repetition: Repetition | null }> {
-  let text = "";
   let repetition: Repetition | null = null;
-  const terminal: Terminal = {
-    interactive: false,
-    error: () => {},
-    out: (written) => {
-      text += written;
-    },
-  };
+  const { terminal, printed } = recordingTerminal();
   const repeat = (asked: Repetition): string => {
     repetition = asked;
     return "the command";
   };
   const overrides = { replicas };
   const code = await shrink({ seed, overrides, canary, repeat }, terminal);
-  return { code, text, repetition };
+  return { code, text: printed.out, repetition };
 }
 
 test("a handful of faults is left, and the rest fails in the same way", async () => {
