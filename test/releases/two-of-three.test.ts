@@ -22,17 +22,17 @@ import {
 import { watched } from "../support/processes/server-watch.ts";
 import { isNightly } from "../support/sweeps.ts";
 import { bookSet, type Frozen, level4Set, plainSet } from "./frozen-files.ts";
-import { lastRelease, type Release, releasedLevel, releasedMain } from "./released.ts";
+import { lastRelease, type Release, releasedLevel } from "./released.ts";
 
 afterAll(cleanUp);
 
-/** 29dae8f3 has left no cluster, so the last release makes one of its single file, at the same level. */
+/** 29dae8f3 has left no cluster, so `resize` makes one of its single file. That raises nothing. */
 function resizedLevel4(): Frozen {
   const single = level4Set(false);
   const folder = temporaryFolder();
   const files = [0, 1, 2].map((replica) => join(folder, `${replica}.pacioli`));
   const args = ["resize", `--from=${single.files[0]}`, "--replica-count=3", ...files];
-  expect(pacioli(args, undefined, releasedMain(lastRelease))).toMatchObject({ status: 0 });
+  expect(pacioli(args)).toMatchObject({ status: 0 });
   removeDataFile(single.files[0]!);
   return { ...single, files };
 }
