@@ -61,7 +61,9 @@ export class LevelCheck {
     const level = Math.max(...ranges.map((range) => range.level));
     const isUsable = level >= needed || (level === 0 && !this.level);
     if (isUsable) this.level = level;
-    if (isUsable || ranges.every(({ supported }) => supported > needed)) {
+    // A few replicas say nothing about their cluster: a file from `recover` shows level 1 until it has caught up.
+    const isOutage = 2 * ranges.length <= this.linkCount;
+    if (isUsable || isOutage || ranges.every(({ supported }) => supported > needed)) {
       this.lowSinceMs = null;
       return null;
     }

@@ -108,6 +108,18 @@ describe("with scripted replicas", () => {
     expect(call.end).toEqual([]);
   });
 
+  test("a call waits through an outage in which only a replaced member of 0.6.0 answers", async () => {
+    const replaced = await replicaWith({ level: 1, supported: 8, index: 1 });
+    const primary = await replicaWith({ level: 8, pongs: false });
+    const third = await replicaWith({ level: 8, pongs: false, index: 2 });
+    const call = watch(connect([primary, replaced, third]).lookupAccounts([1n]));
+    await pass(2 * raiseWaitMs);
+    expect(call.end).toBeUndefined();
+    primary.pongs = true;
+    await pass(2000);
+    expect(call.end).toEqual([]);
+  });
+
   test("a call fails if an old release has replaced the server, and ignores the session", async () => {
     const replica = await replicaWith({ level: 9 });
     const client = connect([replica]);
