@@ -33,7 +33,7 @@ export function openForBackup(
       engine.stop();
       await ended;
     };
-    const options = { isVisit: true, levelMax: levelFirst.number };
+    const options = { isVisit: true, levelMax: levelFirst.number, logsNothing: true };
     // Not every file system supports Direct I/O.
     const engine = openFileEngine(path, false, options, {
       onWarning: (text) => process.emitWarning(`${path}: ${text}`, "PacioliWarning"),

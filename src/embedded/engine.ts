@@ -35,6 +35,8 @@ export interface EngineOptions {
   readonly levelMax?: number | undefined;
   /** The file is raised only as far as serving it requires, and without a warning. */
   readonly isVisit: boolean;
+  /** See `DriverOptions.logsNothing`. */
+  readonly logsNothing?: boolean;
   readonly changedAccountsBytes?: number | undefined;
   readonly cacheGridBytes?: number | undefined;
   readonly cacheAccountsBytes?: number | undefined;

@@ -35,6 +35,7 @@ export function openFileEngine(
         grouping: true,
         development: true,
         patience,
+        logsNothing: options.logsNothing,
         cacheGridBytes: options.cacheGridBytes,
         cacheAccountsBytes: options.cacheAccountsBytes,
         cacheFiltersBytes: options.cacheFiltersBytes,

@@ -37,6 +37,8 @@ export interface DriverOptions {
   readonly time: Pick<Time, "monotonicMs">;
   /** Null if the file never grows. */
   readonly space: DiskSpace | null;
+  /** A single server with `space` adds no pulse to its log, also not at its stop. It is open only to be backed up. */
+  readonly logsNothing?: boolean | undefined;
   /** Whether a starting replica gets the ticks that `time` shows it has missed. */
   readonly makesUpTicks: boolean;
   /** Follows each tick of the replica, also one that is made up for. */
@@ -97,6 +99,7 @@ export class Driver {
   private openedAlone({ path, growth, onRoom, onFatal }: DiskSpace): void {
     const { parts, log, isStopping } = this.options;
     const hasRoom = growth.opened(parts.storage.summary().blocksHigh * blockSize);
+    if (this.options.logsNothing) return;
     if (hasRoom || onRoom === null) {
       parts.replica.pulses.paused = false;
       parts.replica.primary.pulseIfDue();
@@ -144,7 +147,7 @@ export class Driver {
     stop: Pick<WindDownOptions, "copiedOp" | "expectsBackup" | "replayBytesMin">,
   ): boolean {
     assert(this.windDown === null, "a wind-down begins once");
-    if (!this.isOpen || this.fullDisk !== null) return false;
+    if (!this.isOpen || this.fullDisk !== null || this.options.logsNothing) return false;
     const { parts, time, space, log } = this.options;
     this.windDown = WindDown.begin({
       ...stop,

@@ -57,6 +57,8 @@ export interface ServerOptions {
   readonly meter?: Meter | undefined;
   /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
   readonly createLocalBus?: CreateLocalBus;
+  /** See `DriverOptions.logsNothing`. */
+  readonly logsNothing?: boolean | undefined;
 }
 
 export type CreateLocalBus = (

@@ -1,5 +1,6 @@
 /** How far the commands raise a data file, and which levels they can hold it at. */
 import { existsSync, writeFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { levelLatest, levelServed } from "../../src/core/format-level.ts";
 import { ada, chart, line } from "../books/shop.ts";
@@ -93,6 +94,16 @@ test.each(firstInCi(2, [5, 8, 4, 7, 9]))(
     expect(stdout).toContain("200.00");
   },
 );
+
+test("backup --file logs nothing, although a hold of the file is overdue", async () => {
+  const path = await fileAt(levelLatest.number);
+  const books = await libraryAt(levelLatest.number).openBooks(path);
+  await books.post("brief", { ...topUp, hold: { seconds: 1 } }).finally(() => books.close());
+  const { opHead } = (await inspect(path)).journal;
+  await setTimeout(1100);
+  await quietly("backup", `--file=${path}`, fresh());
+  expect((await inspect(path)).journal.opHead).toBe(opHead);
+});
 
 test.each(firstInCi(1, ["killed", "single", "embedded"]))(
   "backup --file leaves a file of the first release at level 1: %s",
