@@ -161,6 +161,18 @@ describe("a member beside servers that keep the cluster below level 8", () => {
     expectRaised(cluster, served);
   });
 
+  test("warns of a member of 0.6.0 that is held below level 8, if its own file is marked already", () => {
+    const [cluster, one, two, held] = begin(3, heldAt(7));
+    stopAll(cluster);
+    upgrade(one, two);
+    wait(cluster, 1);
+    held.start();
+    wait(cluster, 3);
+    expect(one.problems.filter(({ code }) => code === "peer_outdated")).toEqual([
+      { code: "peer_outdated", text: expect.stringContaining("is held at format level 7") },
+    ]);
+  });
+
   test("only warns of a release before 0.6.0, once, if its own file is marked already", () => {
     const [cluster, one, two, old] = begin(3, heldAt(7));
     stopAll(cluster);

@@ -50,11 +50,8 @@ export class PeerLevels {
 
   onReport(member: number, report: LevelReport): void {
     const peer = this.peers[member]!;
-    if (peer.report === null && report.supported < levelServed.number)
-      this.options.warn(
-        `replica ${member} runs a release before 0.6.0, which cannot follow this cluster: start a newer release there`,
-        "peer_outdated",
-      );
+    const fault = peer.report === null ? faultOf(report) : null;
+    if (fault !== null) this.options.warn(`replica ${member} ${fault}`, "peer_outdated");
     peer.report = report;
     peer.ageSeconds = 0;
   }
@@ -92,6 +89,18 @@ export class PeerLevels {
     });
     return blockers.length === 0 ? "" : `format level ${wanted} waits for ${blockers.join(", ")}`;
   }
+}
+
+/** Why the operator must see to a member with this report, or null. */
+function faultOf({ supported, max, level, hold }: LevelReport): string | null {
+  const served = levelServed.number;
+  if (supported < served)
+    return "runs a release before 0.6.0, which cannot follow this cluster: start a newer release there";
+  if (Math.max(level, max) >= served || hold !== undefined) return null;
+  return (
+    `is held at format level ${max}, at which this replica serves nothing, and as the primary it raises the cluster to ` +
+    `level ${served} all the same: remove --level-max there, or go back to Pacioli 0.6.0 here`
+  );
 }
 
 function obstacleOf(report: LevelReport | null, wanted: number): RaiseObstacle {

@@ -36,7 +36,7 @@ export const rare: Readonly<Record<string, string>> = {
   "a quorum lacks a prepare, and waits for the other replicas":
     "test/consensus/without-vote.test.ts",
   // Only at level 6 exactly, which few old logs with books have.
-  "books: side below level 7": "test/books/guard-sides.test.ts",
+  "books: side below level 7": "test/releases/lockstep-level-7.test.ts",
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
     "test/ledger/status-codes.test.ts",
   "create_transfers: overflows_credits": "test/ledger/status-codes.test.ts",
