@@ -50,7 +50,7 @@ test("a lookup may take longer than a connection may", async () => {
 
 test("status waits for a slow lookup, and shows first the address that has answered", async () => {
   Object.assign(servers, { hosts: ["::1", "127.0.0.1"], delayMs: 5000 });
-  const { port } = await start(0, null);
+  const { port } = Object.assign(await start(0, null), { level: 9 });
   const { replicas } = judge(await inTime(askCluster([{ host: name, port }], 0n)));
   expect(replicas).toMatchObject([{ resolved: ["127.0.0.1", "::1"], answer: { replica: 0 } }]);
 });
