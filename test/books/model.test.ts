@@ -220,7 +220,9 @@ async function run(rig: Rig, entries: number): Promise<void> {
     if (round === 19) rig.raise(7);
     if (round === 25) rig.raise(8);
     if (round % 3 === 0) rig.restart();
-    if (await compareLibrary(rig, books, round)) lists += 1;
+    // The library meets a ledger only from level 8 on. It then reads what the older levels have stored, too.
+    for (let turn = 0; round >= 25 && turn < 5; turn += 1)
+      if (await compareLibrary(rig, books, 5 * (round - 25) + turn + 1)) lists += 1;
   }
   rig.compareAll();
   // fuzz.test.ts reaches the limits of size.

@@ -144,13 +144,15 @@ export class Posts {
   /** Returns the results of all members, or none. Adds those that pass to `plans`. */
   private judgeAll(group: readonly Member[], plans: Plan[]): Result[] {
     const { books, listed, request, room } = this;
+    const hasIds = ({ entry, time }: Member) => idsAreFree(books, time, entry?.lines.length ?? 0);
+    // The request ends before an entry whose ids are taken, so the size of a list that it begins stays unjudged.
+    if (!hasIds(group[0]!)) return this.end(group);
     for (const [at, { entry }] of group.entries()) {
       listed.lines += entry?.lines.length ?? 0;
       listed.accounts += entry?.accounts.length ?? 0;
       if (Math.max(listed.lines, listed.accounts) > request.rows) return this.end(group, at);
     }
-    if (!group.every(({ entry, time }) => idsAreFree(books, time, entry?.lines.length ?? 0)))
-      return this.end(group);
+    if (!group.every(hasIds)) return this.end(group);
     let answers: Result[] = [];
     for (const [at, member] of group.entries()) {
       const isRefused = plans.length < at;
