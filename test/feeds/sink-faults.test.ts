@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
