@@ -10,6 +10,8 @@ import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { Executor } from "../../src/consensus/executor.ts";
 import { assert } from "../../src/core/assert.ts";
 import { messageSizeMax, replySlotSize } from "../../src/core/limits.ts";
+import { isRead } from "../../src/protocol/operations.ts";
+import { sealHeader } from "../../src/wire/build.ts";
 import { prepareRuleHolds } from "../../src/wire/prepare-rule.ts";
 import { amounts, wide } from "../reference/books/wire.ts";
 import { bodySizeMax, timestampDelta } from "../reference/operations.ts";
@@ -143,11 +145,31 @@ export class PreparesRun extends Run {
     prepare.bytes[254] = this.engine.settings.level.number;
     assert(prepareRuleHolds(prepare.bytes, prepare.words, 0), "a follower accepts the prepare");
     this.wait((onDone) => this.executor.execute(prepare, true, onDone));
+    if (isRead(request.operation) && this.replies.length === 0) this.answerLoggedRead();
     const answer = Buffer.concat(this.replies.splice(0));
     this.endOp(
       `prepare of ${request.operation}, replies of ${answer.length} bytes ${digestOf(answer)}`,
     );
     return answer;
+  }
+
+  /**
+   * A pinned log has reads as ops, and its digest covers their replies. Today's executor only records such a read in its
+   * session. So this joins the recorded header with the ledger's answer, as the executor of 0.6.0 does.
+   */
+  private answerLoggedRead(): void {
+    const { machine, prepare, sessions } = this;
+    const { words, bytes } = this.newPool().get(messageSizeMax)!;
+    const at = sessions.headerAt(sessions.find(prepare.words, 52));
+    words.set(sessions.headerWordsOf.subarray(at, at + 64));
+    const [low, high] = prepare.words.subarray(60, 62);
+    const body = [prepare.words, prepare.bytes, 256, prepare.words[24]! - 256] as const;
+    this.wait((onDone) =>
+      machine.prefetch(prepare.bytes[252]!, low!, high!, ...body, words, bytes, 256, onDone),
+    );
+    words[24] = 256 + machine.commit();
+    sealHeader(bytes, words, 0);
+    this.replies.push(bytes.slice(0, words[24]));
   }
 
   protected override trailers(): Uint32Array[] {
