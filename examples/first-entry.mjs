@@ -4,7 +4,6 @@ const books = await openBooks("first.pacioli", {
   chart: {
     zone: "Europe/Berlin",
     currencies: { USD: 2 },
-    inherit: true,
     accounts: { bank: { type: "asset" }, "wallets:*": { type: "liability", min: "0" } },
   },
 });

@@ -7,7 +7,6 @@ const books = await openBooks(process.argv[2] ?? ":memory:", { book: "insurer" }
 await books.define({
   zone: "Europe/Zurich",
   currencies: { CHF: 2, FUND: 4 },
-  inherit: true,
   accounts: {
     bank: { type: "asset" },
     "unearned:*": { type: "liability", min: "0" }, // a policy earns at most its premium

@@ -56,7 +56,6 @@ export class Till {
     await books.define({
       zone: "UTC",
       currencies: { USD: 2 },
-      inherit: true,
       accounts: {
         bank: { type: "asset" },
         sales: { type: "income" },

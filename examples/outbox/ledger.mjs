@@ -6,7 +6,6 @@ import { createClient } from "pacioli/client";
 const chart = {
   zone: "UTC",
   currencies: { USD: 2 },
-  inherit: true,
   accounts: {
     bank: { type: "asset" },
     sales: { type: "income" },

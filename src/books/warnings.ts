@@ -22,3 +22,7 @@ export function warn({ code, text, kind = text }: Notice): void {
 export function warnOnce(notice: Notice): void {
   if (!warned.has(notice.kind ?? notice.text)) warn(notice);
 }
+
+export function warnOfBook(book: string, { code, text }: Notice): void {
+  warn({ code, text: `book ${book}: ${text}` });
+}

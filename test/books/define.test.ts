@@ -1,6 +1,6 @@
 // @module-tag quick
 /** `define`, `update` and `lock` change what they are told to, and nothing else. */
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { ada, all, bob, chart, codeOf, line, openShop } from "./shop.ts";
 
@@ -16,7 +16,8 @@ test("an older program that omits a limit does not remove it, and null does", as
   expect(await all(books.records())).toEqual(records);
   expect(await overdraw(books)).toBe("below_minimum");
 
-  expect((await books.define(wallets({ min: null }))).changes).toEqual([
+  expect((await books.define(wallets({ min: null }, { revision: 1 }))).changes).toEqual([
+    { field: "revision", from: null, to: 1 },
     { field: "min", of: "wallets:*", from: "0", to: null },
   ]);
   expect(await overdraw(books)).toBe("ok");
@@ -24,11 +25,11 @@ test("an older program that omits a limit does not remove it, and null does", as
 
 test("a limit by currency leaves the other currencies as they are", async () => {
   const { books } = await openShop();
-  await books.define(wallets({ min: { USD: "-10.00" } }));
+  await books.define(wallets({ min: { USD: "-10.00" } }, { revision: 1 }));
   expect([await overdraw(books), await overdraw(books, "5 JPY")]).toEqual(["ok", "below_minimum"]);
-  await books.define(wallets({ min: { JPY: null } }));
+  await books.define(wallets({ min: { JPY: null } }, { revision: 2 }));
   await books.define({ currencies: { CHF: 2 } });
-  const min = { "*": "0", USD: "-10.00", CHF: "0" };
+  const min = { "*": "0", USD: "-10.00", JPY: null, CHF: "0" };
   expect((await books.chart())!.accounts["wallets:*"]!.min).toEqual(min);
   expect(await overdraw(books, "5.00 CHF")).toBe("below_minimum");
   expect((await books.define((await books.chart())!)).changes).toEqual([]);
@@ -37,7 +38,7 @@ test("a limit by currency leaves the other currencies as they are", async () => 
 test("a limit for all currencies is kept by an equal one, and fits itself to each currency", async () => {
   const { books } = await openShop();
   expect((await books.define(wallets({ min: { USD: "0.00" } }))).changes).toEqual([]);
-  await books.define(wallets({ min: "-1.50", max: "9.50" }));
+  await books.define(wallets({ min: "-1.50", max: "9.50" }, { revision: 1 }));
   await books.define(wallets({ min: { USD: "-10" }, max: { USD: "10" } }, { revision: 4 }));
   expect(await books.chart()).toMatchObject({
     revision: 4,
@@ -69,7 +70,7 @@ test("a dry run shows the changes and the names that lose a limit, and stores no
   await books.update(guests[1]!, { min: "0" });
   const part = {
     zone: "Asia/Tokyo",
-    accounts: { "wallets:guests:*": { type: "liability" as const } },
+    accounts: { "wallets:guests:*": { type: "liability" as const, min: null } },
   };
   const lost = { pattern: "wallets:guests:*", field: "min", wider: "wallets:*" };
   const changes = [
@@ -80,11 +81,8 @@ test("a dry run shows the changes and the names that lose a limit, and stores no
     changes,
     unlimited: [{ ...lost, names: [guests[0]] }],
   });
-  expect(await books.chart()).toEqual(chart);
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  expect(await books.chart()).toEqual({ ...chart, inherit: true });
   expect(await books.define(part)).toEqual({ changes, unlimited: [lost] });
-  expect(String(warn.mock.lastCall)).toContain("wallets:guests:* does not get the min");
-  warn.mockRestore();
 });
 
 test("what chart() returns can be passed back, but locks nothing", async () => {
@@ -103,7 +101,7 @@ test("what chart() returns can be passed back, but locks nothing", async () => {
 test("what account() returns can be passed back, and the chart's limit stays the chart's", async () => {
   const { books } = await openShop();
   await books.update(bob, { ...(await books.account(bob)), title: "Bob" });
-  await books.define(wallets({ min: "-10" }));
+  await books.define(wallets({ min: "-10" }, { revision: 1 }));
   expect(await books.account(bob)).toEqual({
     name: bob,
     version: expect.any(String),
@@ -186,4 +184,90 @@ test("a version follows the chart's limit, but neither an entry nor a retry make
   await books.define(wallets({ min: "1" }, { revision: 1 }));
   expect(await codeOf(books.update(bob, { ...read, title: "Rob" }))).toBe("version_changed");
   expect(await books.account(bob)).toMatchObject({ title: "Bob", min: "1" });
+});
+
+test("only a higher revision changes or removes a stored limit", async () => {
+  const { books } = await openShop();
+  const shared = (max: string | null) => ({
+    shared: { wallets: { side: "credit" as const, max } },
+  });
+  await books.define({ ...wallets({ max: "500" }), ...shared("900") });
+  const guests = (min?: string) => ({
+    accounts: { "wallets:guests:*": { type: "liability" as const, min } },
+  });
+  await books.define({ ...guests(), revision: 2 });
+  const parts = [
+    wallets({ min: "-5" }),
+    wallets({ min: null }),
+    wallets({ max: { JPY: "499" } }),
+    wallets({ max: { "*": null } }),
+    guests("-5"),
+    shared("901"),
+    shared(null),
+  ];
+  for (const part of parts) {
+    for (const same of [{}, { revision: 2 }])
+      await expect(books.define({ ...part, ...same })).rejects.toMatchObject({
+        code: "chart_conflict",
+        message: expect.stringContaining("revision: 3"),
+      });
+    expect(await codeOf(books.define({ ...part, revision: 3 }, { dryRun: true }))).toBe("ok");
+  }
+  expect(await codeOf(books.define(wallets({ min: "0.00", max: { USD: "500.0" } })))).toBe("ok");
+  expect(await overdraw(books)).toBe("below_minimum");
+});
+
+test.each([true, false])(
+  "with inherit %s, each limit decides on each currency",
+  async (inherit) => {
+    const { ledger } = await openShop();
+    const books = await openBooks(ledger, { book: "other", chart: { ...chart, inherit } });
+    const capped = (max: Record<string, string | null>) => ({ accounts: { bank: { max } } });
+    await expect(books.define(capped({ USD: "9" }))).rejects.toThrow(
+      "bank needs an amount for JPY",
+    );
+    await books.define(capped({ USD: "9", JPY: null }));
+    await books.define(capped({ USD: "9" }));
+    await books.define({
+      ...wallets({ max: "50" }),
+      shared: { wallets: { side: "credit", max: "70" } },
+    });
+    const euros = { currencies: { EUR: 2 } };
+    await expect(books.define(euros)).rejects.toThrow("max of bank needs an amount for EUR");
+    const accounts = (max: string | object) => ({
+      ...capped({ EUR: null }).accounts,
+      ...wallets({ max }).accounts,
+    });
+    await expect(books.define({ ...euros, accounts: accounts("50") })).rejects.toThrow(
+      "max of wallets:* needs",
+    );
+    const part = { ...euros, accounts: accounts({ EUR: "40" }) };
+    await expect(books.define(part)).rejects.toThrow("max of wallets in shared needs");
+    await books.define({ ...part, shared: { wallets: { max: { EUR: "60" } } } });
+    expect(await books.account(ada)).toMatchObject({ min: "0", max: { USD: "50", EUR: "40" } });
+    expect((await books.define((await books.chart())!)).changes).toEqual([]);
+  },
+);
+
+test.each([
+  ["credit:acme", "credit:acme:*", true],
+  ["credit:acme", "credit:acme:ada", true],
+  ["credit:acme", "credit:*:cards", true],
+  ["*:acme", "credit:acme:ada", true],
+  ["credit:acme", "credit:*", false],
+  ["credit:*", "credit:acme:*", false],
+])("a new limit on %s beside %s needs exact: %s", async (name, other, needs) => {
+  const { ledger } = await openShop();
+  const accounts = (limits: object) => ({
+    [name]: { type: "asset" as const, ...limits },
+    [other]: { type: "asset" as const },
+  });
+  const books: Books = await openBooks(ledger, {
+    book: "other",
+    chart: { ...chart, accounts: accounts({}) },
+  });
+  const limited = books.define({ accounts: accounts({ max: "9" }) }, { dryRun: true });
+  expect(await codeOf(limited)).toBe(needs ? "chart_conflict" : "ok");
+  await books.define({ accounts: accounts({ max: "9", exact: true }) });
+  expect((await books.define((await books.chart())!)).changes).toEqual([]);
 });

@@ -329,12 +329,15 @@ test("settings that an evicted client hands back are merged into those of the re
 
 test("so is a part of the chart", async () => {
   const { books, lost, restored } = await evictedAt(Operation.changeBook, "none");
-  await lost.define({ accounts: { "wallets:*": { type: "liability", min: "-1000" } } });
-  await restored.define({ accounts: { "wallets:*": { type: "liability", min: "5" } } });
+  await lost.define({
+    revision: 1,
+    accounts: { "wallets:*": { type: "liability", min: "-1000" } },
+  });
+  await restored.define({ accounts: { "wallets:*": { type: "liability", max: "0" } } });
   await books.define({ currencies: { EUR: 2 } });
   expect(await restored.chart()).toMatchObject({
     currencies: { EUR: 2 },
-    accounts: { "wallets:*": { min: "5" } },
+    accounts: { "wallets:*": { min: "0", max: "0" } },
   });
 });
 

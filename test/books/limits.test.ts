@@ -55,7 +55,7 @@ function chartOf(bytes: number) {
   const rest = bytes - (JSON.stringify({ ...chart, accounts: {} }).length - 1);
   const count = Math.ceil(rest / 200);
   const nameOf = (at: number) => `${at}`.padEnd(Math.floor((rest + at) / count) - ruleBytes, "x");
-  return { ...chart, accounts: named(count, nameOf, rule) };
+  return { ...chart, inherit: false, accounts: named(count, nameOf, rule) };
 }
 
 const defineIn = async (ledger: Ledger, book: string, given: Parameters<Books["define"]>[0]) =>

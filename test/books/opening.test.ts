@@ -12,7 +12,7 @@ afterAll(cleanUp);
 test("the chart creates a book, or is merged into it", async () => {
   const { books, ledger } = await openShop();
   const other = await openBooks(ledger, { book: "other", chart });
-  expect(await other.chart()).toEqual(chart);
+  expect(await other.chart()).toEqual({ ...chart, inherit: true });
   expect(await codeOf(other.post("k", { lines: [line("bank", ada, 1)] }))).toBe("ok");
 
   await openBooks(ledger, { chart: { currencies: { EUR: 2 } } });
@@ -23,7 +23,7 @@ test("a refused chart leaves a given ledger open", async () => {
   const { books, ledger } = await openShop();
   const opening = openBooks(ledger, { chart: { currencies: { USD: 3 } } });
   expect(await codeOf(opening)).toBe("chart_conflict");
-  expect(await books.chart()).toEqual(chart);
+  expect(await books.chart()).toEqual({ ...chart, inherit: true });
 });
 
 test("a refused chart closes the file that was opened for it", async () => {

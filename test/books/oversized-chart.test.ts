@@ -11,7 +11,6 @@ import type { Chart, LimitPart } from "../../src/protocol/books/chart.ts";
 import { chartJson } from "../../src/protocol/books/chart-notes.ts";
 import { bookLimits } from "../../src/protocol/books/format.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
-import { proposeChart } from "../../src/tools/journal-import/proposed-chart.ts";
 import { cleanUp, mainScript, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
@@ -27,7 +26,6 @@ const names = (limits: object, count = 4900) =>
 const below = (min: LimitPart, accounts: Chart["accounts"]): Chart => ({
   zone: "UTC",
   currencies,
-  inherit: true,
   accounts: { "d:*": { type: "asset", min }, ...accounts },
 });
 const overdrafts = below("0", names({ min: { C0: "-5" } }));
@@ -83,13 +81,21 @@ test.each<[string, ChartPart[]]>([
       { currencies },
     ],
   ],
-  ["begin to inherit", [{ ...overdrafts, inherit: false }, { inherit: true }]],
+  [
+    "begin to inherit",
+    [
+      { ...below("0", names({ min: "-5" }, 1)), inherit: false },
+      { ...overdrafts, inherit: true },
+    ],
+  ],
 ])("a chart is refused early if its many rules %s", (_, parts) => {
   expect(outcomes(parts)).toEqual([...parts.slice(1).map(() => "defined"), "too_large"]);
 });
 
 test("as many rules and currencies fit if each rule gets few amounts", () => {
-  expect(outcomes([below({ C1: "0" }, names({ min: { C0: "-5" } }))])).toEqual(["defined"]);
+  expect(outcomes([below({ C1: "0", "*": null }, names({ min: { C0: "-5" } }))])).toEqual([
+    "defined",
+  ]);
 });
 
 test("the command refuses such a chart early", () => {
@@ -117,8 +123,4 @@ test("a chart that fills its bytes with the shortest amounts is stored", async (
   await books.define(chart);
   expect(await books.chart()).toMatchObject(chart);
   await books.close();
-});
-
-test("an import proposes a chart for a book that would be too large with inherit", () => {
-  expect(proposeChart({ ...overdrafts, inherit: false }, []).inherit).toBe(false);
 });

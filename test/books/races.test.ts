@@ -36,7 +36,10 @@ const writes: Record<string, Call> = {
   "refunds the fee": (books) => books.post("other", { reverses: "fee" }),
   "changes her settings": (books) => books.update(ada, { max: "500" }),
   "adds to the chart": (books) =>
-    books.define({ currencies: { CHF: 2 }, accounts: { "wallets:*": { max: "900" } } }),
+    books.define({
+      currencies: { CHF: 2 },
+      accounts: { "wallets:*": { min: { CHF: "0" }, max: "900" } },
+    }),
   "locks the day": (books) => books.lock({ through: day }),
 };
 
@@ -61,7 +64,7 @@ const calls: Record<string, Call> = {
   "a post with a version": (books, version) =>
     books.post("mine", { lines: [line(ada, bob, 1)], expect: [{ account: ada, version }] }),
   "an update": (books) => books.update(ada, { title: "Ada" }),
-  "a define": (books) => books.define({ accounts: { "wallets:*": { min: "-5" } } }),
+  "a define": (books) => books.define({ revision: 1, accounts: { "wallets:*": { min: "-5" } } }),
 };
 
 /** The room of each read, so that a short list has several pages. */

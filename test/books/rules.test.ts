@@ -165,7 +165,11 @@ test("settings apply before and after an account's first use, and a changed char
       version: expect.any(String),
     },
   ]);
-  await other.define({ ...chart, accounts: { "wallets:*": { type: "liability", min: "90" } } });
+  await other.define({
+    ...chart,
+    revision: 1,
+    accounts: { "wallets:*": { type: "liability", min: "90" } },
+  });
   expect(await spend("c", ada, 11)).toBe("below_minimum");
   await other.update(ada, { frozen: true });
   expect(await spend("c", ada, 1)).toBe("account_frozen");

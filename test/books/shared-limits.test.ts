@@ -140,13 +140,13 @@ test("a branch's own limit replaces the chart's, before or after its first accou
   expect(await post(spend("acme:bob", 990))).toBe("booked");
   await books.update("credit:acme", { shared: null });
   expect(await post(repay("acme:bob", 5000))).toBe("booked");
-  await books.define({ shared: { "credit:*": { max: null } } });
+  await books.define({ revision: 1, shared: { "credit:*": { max: null } } });
   expect(await post(spend("acme:bob", 1_000_000))).toBe("booked");
 });
 
 test("raising a branch's limit in one currency keeps its own limits in the others", async () => {
   const { books, post } = await open(creditLine);
-  await books.define({ currencies: { EUR: 2 } });
+  await books.define({ currencies: { EUR: 2 }, shared: { "credit:*": { max: { EUR: "1000" } } } });
   const euro = { lines: [{ debit: "credit:acme:ada", credit: "network", amount: "1 EUR" }] };
   for (const max of [{ USD: "500", EUR: "0" }, "0"]) {
     await books.update("credit:acme", { shared: { max } });
@@ -169,8 +169,8 @@ test("the first chart of a book names a pattern with the opposite side of its ac
 
 test("a more exact pattern keeps the limits that it does not state, also in later currencies", async () => {
   const { books, post } = await open({ ...creditLine, "credit:vip": { side: "debit", min: "0" } });
-  await books.define({ shared: { "credit:*": { max: { USD: "2000" } } } });
-  await books.define({ currencies: { EUR: 2 } });
+  await books.define({ revision: 1, shared: { "credit:*": { max: { USD: "2000" } } } });
+  await books.define({ currencies: { EUR: 2 }, shared: { "credit:*": { max: { EUR: "1000" } } } });
   expect(await post(spend("vip:ada", 2001))).toBe("above_maximum credit:vip");
   expect(await post(spend("vip:ada", 2000))).toBe("booked");
   const euros = { lines: [{ debit: "credit:vip:ada", credit: "network", amount: "1001 EUR" }] };

@@ -80,7 +80,7 @@ test.each([acme, "teams:sales"])(
     const { books } = await open({ "credit:*": limited, "teams:*": limited });
     const shown = async () => (await books.account(name))!;
     const raise = (max: string) =>
-      books.define({ shared: { "credit:*": { max }, "teams:*": { max } } });
+      books.define({ revision: Number(max), shared: { "credit:*": { max }, "teams:*": { max } } });
     await books.post("trip", { lines: [line(`${name}:travel`, "bank", 1)] });
     await books.update(name, await shown());
     await raise("2000");
@@ -102,7 +102,7 @@ test.each([acme, "teams:sales"])(
 test("a limit that is stated with its side is the branch's own, and null needs no pattern", async () => {
   const { books } = await open({ "credit:*": limited });
   await books.update(acme, { shared: { side: "debit", max: "1000" } } as never);
-  await books.define({ shared: { "credit:*": { max: "5000" } } });
+  await books.define({ revision: 1, shared: { "credit:*": { max: "5000" } } });
   expect((await books.account(acme))!.shared!.max).toBe("1000");
   await books.update("bank", { title: "Bank", shared: null });
   expect(await books.account("bank")).toMatchObject({ title: "Bank" });
@@ -172,23 +172,10 @@ test.each([
   [{ "credit:*": { min: null, max: "5" } }, undefined],
 ] as const)("define says whether %j removes a shared limit", async (shared, removed) => {
   const { books, warnings } = await open({ "credit:*": limited });
-  expect((await books.define({ shared }, { dryRun: true })).sharedRemoved).toEqual(removed);
-  await books.define({ shared });
-  await books.define({ shared });
-  expect(warnings).toEqual(removed ? [expect.stringMatching(/^PACIOLI_SHARED_LIMIT_REMOVED/)] : []);
-});
-
-test.each([
-  [{ min: "0", max: "1000" }, []],
-  [{}, ["PACIOLI_LIMIT_ON_PARENT"]],
-])("a branch with the shared limits %j has the traps %j", async (limits, codes) => {
-  const { books, warnings } = await open({ "credit:*": { side: "debit", ...limits } });
-  await books.post("card", { lines: [line(ada, "bank", 5), line("credit:b:c", "bank", 5)] });
-  await books.define({ accounts: { "credit:b": { type: "asset", max: "10" } } });
-  // Looks have a second, which a busy machine may exceed.
-  vi.useFakeTimers({ toFake: ["setTimeout"] });
-  await books.close().finally(() => vi.useRealTimers());
-  expect(warnings.map((text) => text.split(" ")[0]).sort()).toEqual(codes);
+  const part = { shared, revision: 1 };
+  expect((await books.define(part)).sharedRemoved).toEqual(removed);
+  expect(await books.define(part)).not.toHaveProperty("sharedRemoved");
+  expect(warnings).toEqual([]);
 });
 
 test("an interrupted count says to repeat define, which then finishes it", async () => {

@@ -50,7 +50,7 @@ async function open(accounts: Accounts = usual) {
     world.aside += 1;
     return world.answer(request, ...rest);
   };
-  const chart = { zone: "UTC", currencies: { USD: 2, EUR: 2 }, inherit: true, accounts };
+  const chart = { zone: "UTC", currencies: { USD: 2, EUR: 2 }, accounts };
   const client = withSender(Object.assign(send, direct), {});
   const books: Books = await openBooks(client, { book, chart });
   return {
@@ -98,8 +98,6 @@ const ways: [string, (books: Books, entry: NewEntry) => Promise<unknown>][] = [
   ],
 ];
 
-const onParent =
-  /^PACIOLI_LIMIT_ON_PARENT .* max of credit:acme binds nothing.* credit:acme:ada; .*`shared`/;
 const onNothing = /^PACIOLI_GUARD_ON_NOTHING .* guard on credit:Acme cannot apply/;
 const card = { lines: [line("credit:acme:ada", "bank", 10)] };
 const misspelt = { ...card, expect: [{ account: "credit:Acme", max: "1 USD" }] };
@@ -110,14 +108,7 @@ async function oweBelow(books: Books): Promise<void> {
 }
 
 test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
-  const limit = async (books: Books) => {
-    await books.define({ accounts: { "credit:acme": { ...asset, max: "1" } } });
-    await lookNow(books);
-  };
-  for (const [prepare, entry, pattern] of [
-    [limit, card, onParent],
-    [async () => {}, misspelt, onNothing],
-  ] as const) {
+  for (const [prepare, entry, pattern] of [[async () => {}, misspelt, onNothing]] as const) {
     const { books } = await open();
     await prepare(books);
     expect(warnings).toEqual([]);
@@ -126,42 +117,6 @@ test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
     await expectWarning(books, pattern);
     warnings.length = 0;
   }
-});
-
-const max = { ...asset, max: "1000" };
-
-test.each<[string, Accounts, boolean]>([
-  ["a name", { "credit:*": asset, "credit:acme": max }, true],
-  [
-    "a name, in one currency",
-    { "credit:*": asset, "credit:acme": { ...asset, max: { USD: "5" } } },
-    true,
-  ],
-  ["a name, like that of each account below", { "credit:acme:*": max, "credit:acme": max }, true],
-  ["a pattern", { "*:acme": max, "*:acme:*": asset }, true],
-  [
-    "a pattern that a deeper one replaces",
-    { "credit:*": max, "credit:*:*": { ...max, max: "50" } },
-    true,
-  ],
-  ["a pattern that a deeper one inherits", { "credit:*": max, "credit:*:*": asset }, false],
-  ["every account of a branch", { "credit:*": max }, false],
-  ["every account but some", { "credit:*": max, "credit:acme:*": { ...asset, max: null } }, false],
-  [
-    "zero, which each account keeps",
-    { "credit:acme": { ...asset, min: "0" }, "credit:*": { ...asset, min: "0" } },
-    false,
-  ],
-])("a chart's limit on %s, before and after the accounts", async (_, rules, warns) => {
-  const before = await open({ bank: asset, ...rules });
-  await lookNow(before.books);
-  await spend(before.books);
-  await expectWarning(before.books, warns ? onParent : null);
-  warnings.length = 0;
-  const after = await open({ bank: asset, "*:*": asset });
-  await spend(after.books);
-  await after.books.define({ accounts: rules });
-  await expectWarning(after.books, warns ? onParent : null);
 });
 
 const guarded = (guard: object) => ({ ...card, expect: [{ account: "credit:acme", ...guard }] });

@@ -76,7 +76,8 @@ test("null keeps its own meaning in settings and limits, and is unset elsewhere"
   const unset = nulls("zone fiscalYearStart currencies inherit revision lockedThrough");
   expect((await books.define({ ...unset, accounts: null })).changes).toEqual([]);
   const accounts = { "wallets:*": { min: null }, bank: { max: { JPY: "5.00", "*": null } } };
-  expect((await books.define({ ...unset, accounts })).changes).toMatchObject([
+  expect((await books.define({ ...unset, revision: 1, accounts })).changes).toMatchObject([
+    { field: "revision" },
     { of: "bank", to: { JPY: "5" } },
     { of: "wallets:*", field: "min", to: null },
   ]);

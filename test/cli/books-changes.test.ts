@@ -148,7 +148,7 @@ test("a lock moves back only with --reopen", async () => {
 test("update keeps the tags and limits that it does not name", async () => {
   await change(`update ${ada} --title=Ada --tag=a=1 --tag=b=2 --max=500.00 --min='-20.00 USD'`);
   await change(`update ${ada} --tag=c=3 --unset=tag:a --unset=title --max='900 USD' --frozen=on`);
-  await books.define({ accounts: { "wallets:*": { min: "-1" } } });
+  await books.define({ revision: 1, accounts: { "wallets:*": { min: "-1" } } });
   expect(await books.account(ada)).toEqual({
     name: ada,
     version: expect.any(String),
@@ -194,7 +194,7 @@ test("updates at the same time keep each other's tags and limits", async () => {
 
 test("a limit that equals the chart's stays when the chart changes", async () => {
   await change(`update ${ada} --min='0 USD'`);
-  await books.define({ accounts: { "wallets:*": { min: "-1" } } });
+  await books.define({ revision: 1, accounts: { "wallets:*": { min: "-1" } } });
   expect((await books.account(ada))!.min).toEqual({ USD: "0", JPY: "-1" });
 });
 
@@ -300,7 +300,7 @@ test("a shared limit is defined, changed, and shown beside its balance", async (
   const { stdout } = await command("chart");
   expect(JSON.parse(stdout)).toEqual(await books.chart());
   expect((await define(stdout, "--dry-run")).stdout).toContain("would not change");
-  expect((await define('{"shared": {"wallets:*": {"max": null}}}', "--dry-run")).stderr).toContain(
-    "removes a limit from the branches of wallets:*",
-  );
+  expect(
+    (await define('{"revision": 1, "shared": {"wallets:*": {"max": null}}}', "--dry-run")).stderr,
+  ).toContain("removes a limit from the branches of wallets:*");
 });

@@ -58,7 +58,6 @@ test("a proposed chart has the file's currencies and titles, and guesses no type
   const text = readFileSync(json, "utf8");
   expect(JSON.parse(text)).toMatchObject({
     currencies: { EUR: 3 },
-    inherit: true,
     accounts: { 1200: { type: "?", title: "Bank" }, 4000: { type: "income", title: "Sales" } },
   });
   expect((await command("define", json)).error).toContain('"1200" needs a type');

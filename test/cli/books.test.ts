@@ -161,17 +161,17 @@ test("next month's rent is booked with a notice, unless --refuse-similar stops i
   });
 });
 
-test("define names a limit that binds nothing, and a dry run the guards that need a side", async () => {
+test("define refuses a limit that binds nothing, and a dry run names the guards that need a side", async () => {
   const book = "--book=traps";
   const define = (accounts: object, ...more: string[]) =>
     command("define", saved("traps.json", JSON.stringify({ ...chart, accounts })), book, ...more);
   await define({ "cards:*": { type: "asset" }, "sellers:*:earnings": { type: "liability" } });
   await printed("update", "cards:acme:ada", "--max=5", book);
   const bindsNothing = {
-    code: 0,
-    error: expect.stringContaining("max of cards:acme binds nothing"),
+    code: 1,
+    error: expect.stringContaining("max of cards:acme would not cover cards:acme:*"),
   };
-  const limited = { "cards:acme": { type: "asset", max: "9" } };
+  const limited = { "cards:acme": { type: "asset", max: "9" }, "cards:acme:*": { type: "asset" } };
   expect(await define(limited, "--dry-run")).toMatchObject(bindsNothing);
   await printed("update", "cards:acme", "--max=9", "--exact", book);
   expect(await define({}, "--dry-run")).toMatchObject({

@@ -242,24 +242,27 @@ test("the gateway warns of traps, and a dry run names the branches that need a s
     accounts: { "income:due": { type: "asset" } },
   });
   expect(dryRun.body).toMatchObject({ needSide: ["income"] });
-  await api.put(`${book}/chart`, { accounts: { "wallets:eve": { type: "liability", max: "5" } } });
-  await api.put(`${book}/entries/k`, { lines: [line("bank", "wallets:eve:cash", 100)] });
+  const expecting = [{ account: "wallets:eve", max: "5 USD" }];
+  await api.put(`${book}/entries/k`, { lines: [line("bank", ada, 100)], expect: expecting });
   await eventually(() =>
-    warn.mock.calls.some(([text]) => `${text}`.includes("max of wallets:eve binds nothing")),
+    warn.mock.calls.some(([text]) => `${text}`.includes("guard on wallets:eve cannot apply")),
   );
 });
 
 test("a chart has a dry run and a revision, and a balance can be exact", async () => {
   const { api, book } = await shop();
   const put = (body: object, query = "") => api.put(`${book}/chart${query}`, body);
-  const open = { accounts: { "wallets:*": { min: null } } };
-  const changes = [{ field: "min", of: "wallets:*", from: "0", to: null }];
+  const open = { revision: 1, accounts: { "wallets:*": { min: null } } };
+  const changes = [
+    { field: "revision", from: null, to: 1 },
+    { field: "min", of: "wallets:*", from: "0", to: null },
+  ];
   expect((await put(open, "?dryRun=true")).body).toEqual({ changes, unlimited: [] });
   expect((await put({ revision: 2 })).status).toBe(200);
   expect((await put({ ...open, revision: 1 })).body).toMatchObject({ newerRevision: 2 });
   await api.put(`${book}/lock`, { through: "2024-01-31" });
   const read = (await api.get(`${book}/chart`)).body;
-  expect(read).toEqual({ ...chart, revision: 2, lockedThrough: "2024-01-31" });
+  expect(read).toEqual({ ...chart, inherit: true, revision: 2, lockedThrough: "2024-01-31" });
   expect((await put(read)).body).toEqual({ changes: [], unlimited: [] });
   const account = `${book}/accounts/${ada}`;
   expect((await api.send("PATCH", account, (await api.get(account)).body)).status).toBeLessThan(

@@ -62,7 +62,7 @@ async function check(
   const balance = (await direct.get(`${account}/balance?currency=USD`)).body;
   expect(balance).toMatchObject({ posted: "4.50 USD", incoming: "0.00 USD" });
   expect((await direct.get(account)).body).toMatchObject({ ...settings, frozen: true });
-  expect((await direct.get(`${book}/chart`)).body).toEqual({ ...chart, shared });
+  expect((await direct.get(`${book}/chart`)).body).toEqual({ ...chart, inherit: true, shared });
 }
 
 test("Go models post, capture and release, and their unset fields remove no limit", () =>

@@ -66,7 +66,7 @@ test("null or empty lines take everything only from a generated client", async (
 test("a chart that inherits keeps its nulls over HTTP, and a balance has its side", async () => {
   const { api } = await shop();
   const accounts = { "wallets:staff:*": { type: "liability", min: { USD: null }, max: null } };
-  await api.put(`${book}/chart`, { inherit: true, accounts });
+  await api.put(`${book}/chart`, { accounts });
   const read = (await api.get(`${book}/chart`)).body;
   expect(read).toMatchObject({ inherit: true, accounts });
   expect((await api.put(`${book}/chart?dryRun=true`, read)).body.changes).toEqual([]);
@@ -200,8 +200,11 @@ test("null removes a limit, unless the encoder writes it for all that is unset",
   expect(await books.account(ada)).toMatchObject({ min: "0", frozen: true });
   const accounts = { "wallets:*": { type: "liability", ...nulls("min max") } };
   expect((await api.put(`${book}/chart`, { zone: null, accounts })).status).toBe(204);
-  expect(await books.chart()).toEqual(chart);
-  await api.put(`${book}/chart`, { accounts: { ...accounts, bank: { max: { JPY: "900.00" } } } });
+  expect(await books.chart()).toEqual({ ...chart, inherit: true });
+  await api.put(`${book}/chart`, {
+    revision: 1,
+    accounts: { ...accounts, bank: { max: { JPY: "900.00", USD: null } } },
+  });
   expect(await books.account(bob)).not.toHaveProperty("min");
   expect((await books.account("bank"))!.max).toEqual({ JPY: "900" });
   expect((await api.put(`${book}/chart`, { accounts: { bank: null } })).status).toBe(400);
@@ -423,9 +426,9 @@ test("a conditional PUT adds a shared limit, and its connection is not idle duri
   expect((await defining.put(`${book}/chart`, { shared })).status).toBe(204);
   expect(timers.mock.calls.filter(([ms]) => ms === limits.idleMs).length).toBeGreaterThan(2);
   expect((await api.get(`${book}/chart`)).body.shared).toEqual(shared);
-  const lifting = { shared: { "wallets:*": { max: null } } };
+  const lifting = { revision: 1, shared: { "wallets:*": { max: null } } };
   expect((await api.put(`${book}/chart?dryRun=true`, lifting)).body).toMatchObject({
-    changes: [{ field: "shared.max", to: null }],
+    changes: [{ field: "revision" }, { field: "shared.max", to: null }],
     sharedRemoved: ["wallets:*"],
   });
   const refused = await api.put(`${book}/entries/more`, { lines: pockets.slice(0, 1) });
@@ -446,7 +449,7 @@ test("an entry renews a shared branch's ETag for reads, and fails no conditional
     (await api.with({ "if-match": headers.etag! }).send("PATCH", account, sent)).status;
   expect(await patch({ ...body, shared: { ...body.shared, min: "5" } })).toBe(204);
   expect(await patch(body)).toBe(412);
-  await books.define({ shared: { "wallets:*": { max: "2000" } } });
+  await books.define({ revision: 1, shared: { "wallets:*": { max: "2000" } } });
   expect((await api.get(account)).body.shared).toEqual({ side: "credit", min: "5", max: "2000" });
 });
 

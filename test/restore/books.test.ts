@@ -202,8 +202,12 @@ async function mistakenChanges() {
   const { recorded } = await old.post("last", { lines: [] });
   await old.update(ada, { min: "-900000" });
   await old.update(ada, { title: "Household" });
-  await old.define({ accounts: { "wallets:*": { type: "liability", min: "-800000" } } });
-  await old.define({ currencies: { EUR: 2 }, revision: 3, fiscalYearStart: "04-01" });
+  await old.define({
+    revision: 1,
+    accounts: { "wallets:*": { type: "liability", min: "-800000" } },
+  });
+  const accounts = { "wallets:*": { min: { EUR: "-800000" } } };
+  await old.define({ currencies: { EUR: 2 }, accounts, revision: 3, fiscalYearStart: "04-01" });
   await old.lock({ through: "2024-01-15", reopen: true });
   await old.lock({ through: "2024-02-29" });
   const restored = await goBack(ledger, recorded);

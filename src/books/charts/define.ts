@@ -1,8 +1,8 @@
 /**
  * `define`: merges a part into the newest chart, and merges again if another caller was faster.
  *
- * Invariant: only `null` for a limit removes anything. So a program may define its chart at every start, also while a newer version
- * of it runs. A part that changes nothing sends no write.
+ * Invariant: only a higher revision changes or removes a limit. So a program may define its chart at every start, also while a
+ * newer version of it runs. A part that changes nothing sends no write.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -37,8 +37,10 @@ import type { WriteChannel } from "../transport/channel.ts";
 import { branchesThatNeedSide } from "../traps/lost-sides.ts";
 import { sharedChanges, sharedWarnings } from "../traps/shared-changes.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
+import type { Notice } from "../warnings.ts";
 import { sendChange } from "../writes/change.ts";
 import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";
+import { checkLimits } from "./check-limits.ts";
 import {
   checkCoversAccounts,
   countOlderAccounts,
@@ -46,7 +48,7 @@ import {
   interrupted,
   mergedShared,
 } from "./define-shared.ts";
-import { DroppedLimits, type Warning } from "./dropped-limits.ts";
+import { addNames, droppedLimits } from "./dropped-limits.ts";
 import { settingsThatMissBelow } from "./exact-settings.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
@@ -57,10 +59,8 @@ export interface DefineHooks {
   check?(known: KnownChart | null): void;
   /** Called after each step of a count that is not yet complete. */
   counted?(): void;
-  /** Called at the end, for each pattern that drops a limit or turns guards round. */
-  warn?(warning: Warning): void;
-  /** Called at the end, with the merged chart. */
-  merged?(rules: Rules): void;
+  /** Called at the end, for each pattern that turns guards round. */
+  warn?(warning: Notice): void;
 }
 
 const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
@@ -90,7 +90,7 @@ async function merge(
   channel: WriteChannel,
   part: NullableChart,
   options: { dryRun?: boolean | undefined },
-  { check, counted, warn, merged }: DefineHooks,
+  { check, counted, warn }: DefineHooks,
   progress: Progress,
 ): Promise<Defined> {
   checkOptions("the options", options, ["dryRun"]);
@@ -136,9 +136,11 @@ async function merge(
     const gained = (known?.rules.shared ?? new SharedRules()).gainedBy(after.shared);
     for (const pattern of gained) checkCoversAccounts(pattern, rules);
     const changes = changesOf(known?.rules, rules);
-    const dropped = new DroppedLimits(known?.rules, rules);
+    const stated = { ...given, accounts: spelt(given.accounts), shared: spelt(given.shared) };
+    checkLimits(known?.rules, rules, stated);
+    const unlimited = droppedLimits(known?.rules, rules, stated, dryRun);
     if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
-    if (dryRun && known !== null) await dropped.addNames(channel);
+    if (dryRun && known !== null) await addNames(channel, unlimited, rules);
     const ofShared = sharedChanges(known?.rules, rules, gained);
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.
     const restates =
@@ -158,20 +160,22 @@ async function merge(
       });
     }
     if (writes && !(await store(channel, known, json))) continue;
-    for (const warning of [...dropped.warnings(given), ...sharedWarnings(ofShared, rules)])
-      warn?.(warning);
-    merged?.(rules);
+    for (const warning of sharedWarnings(ofShared, rules)) warn?.(warning);
     const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
     const missBelow = dryRun && known !== null ? await settingsThatMissBelow(channel) : [];
     return {
       changes,
-      unlimited: dropped.added,
+      unlimited,
       ...(needSide.length > 0 && { needSide }),
       ...(missBelow.length > 0 && { missBelow }),
       ...ofShared,
     };
   }
 }
+
+/** With each pattern as the chart stores it. */
+const spelt = <T>(rules: Record<string, T> = {}): Record<string, T> =>
+  Object.fromEntries(Object.entries(rules).map(([text, rule]) => [text.normalize(), rule]));
 
 const jsonOf = (chart: Chart): string =>
   textOf("a chart", chartJson(chart), bookLimits.chartBytes, false);
@@ -208,7 +212,8 @@ const ruleOf = (rules: Chart["accounts"] | undefined, pattern: string): Rule | u
 
 /** Whatever has the wrong form passes through the merge, so that `chartFault` names it. */
 function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
-  const { revision, ...chart } = { ...known, ...part } as Chart;
+  // A stored chart without `inherit` has not kept its nulls, so inheriting would end intended overdrafts.
+  const { revision, ...chart } = { ...(known ?? { inherit: true }), ...part } as Chart;
   if (isObject(chart.currencies)) chart.currencies = { ...known?.currencies, ...chart.currencies };
   if (isObject(chart.accounts) && isObject(chart.currencies)) {
     const given = new Map<string, Rule>();
@@ -261,7 +266,10 @@ function mergedRule(
   currencies: Currencies,
 ): Rule {
   if (given !== undefined && !isObject(given)) return given;
-  const rule = { ...known, ...given, type: given?.type ?? known?.type } as Rule;
+  const type = given?.type ?? known?.type;
+  const { exact, ...rule } = { ...known, ...given, type } as Rule & { exact?: unknown };
+  // It only confirms the call, and is not stored.
+  flagOf("exact", exact ?? undefined);
   for (const field of limitFields) {
     const limit = mergedLimit(field, known?.[field], given?.[field], currencies);
     if (limit !== undefined) rule[field] = limit;

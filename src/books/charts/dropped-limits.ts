@@ -1,26 +1,18 @@
 /**
- * Finds the patterns whose names lack a limit that a wider pattern has, and words the warnings about them.
+ * Finds the patterns whose names lack a limit that a wider pattern has.
  *
- * Invariant: a pattern that says `null` is listed, but gets no warning.
+ * Invariant: a pattern newly lacks a limit only if it says `null`. One that lacked it before is never refused.
  */
 import { isObject, type LimitPart, limitIn } from "../../protocol/books/chart.ts";
 import { laterCurrencies, limitFields, statedIn } from "../../protocol/books/inheritance.ts";
+import { Refused } from "../../protocol/books/refused.ts";
 import { fixedPrefixOf, type Rules } from "../../protocol/books/rules.ts";
 import { namesSource, pagesOf } from "../reads/lists.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { ChartPart, Unlimited } from "../types.ts";
-import { type Notice, warn, warnOnce } from "../warnings.ts";
 
 /** The names that a dry run shows for one pattern. */
 const namesShownMax = 100;
-
-/** About one pattern. */
-export interface Warning {
-  readonly code: Notice["code"];
-  readonly text: string;
-  /** False if the book's chart had dropped these limits already. */
-  readonly isNew: boolean;
-}
 
 /** The currencies in which `wide` has a limit, and `narrow` none. */
 function lacking(narrow: LimitPart | undefined, wide: LimitPart | undefined, rules: Rules) {
@@ -43,70 +35,46 @@ function unlimitedIn(rules: Rules): Unlimited[] {
   return found;
 }
 
-export class DroppedLimits {
-  private readonly all: readonly Unlimited[];
-  /** Those that the chart before did not have. */
-  readonly added: Unlimited[];
-
-  constructor(
-    before: Rules | undefined,
-    private readonly rules: Rules,
-  ) {
-    const old = new Set(before && unlimitedIn(before).map((each) => JSON.stringify(each)));
-    this.all = unlimitedIn(rules);
-    this.added = this.all.filter((each) => !old.has(JSON.stringify(each)));
-  }
-
-  /** Adds the names in use that each pattern applies to, unless they have that limit themselves. */
-  async addNames(channel: ReadChannel): Promise<void> {
-    const { rules } = this;
-    for (const unlimited of this.added) {
-      const { pattern, field, wider } = unlimited;
-      const source = namesSource(fixedPrefixOf(pattern), [], (name, own) => {
-        if (rules.of(name) !== rules.inForce[pattern]) return null;
-        return lacking(own[field], rules.inForce[wider]![field], rules).length > 0 ? name : null;
-      });
-      const list = pagesOf(channel, async () => source);
-      unlimited.names = (await list.page({ limit: namesShownMax })).items;
-    }
-  }
-
-  /** They also cover the older patterns that the part names, so that a book from before the warning gets it too. */
-  warnings({ accounts = {} }: ChartPart): Warning[] {
-    const { rules } = this;
-    const given = new Map(Object.entries(accounts).map(([text, rule]) => [text.normalize(), rule]));
-    const added = new Set(this.added);
-    const byPattern = new Map<string, Unlimited[]>();
-    for (const each of this.all) {
-      const { pattern, field, wider } = each;
-      if (!added.has(each) && !given.has(pattern)) continue;
-      // Only a chart with `inherit` keeps a `null`.
-      const limits = [given.get(pattern)?.[field], rules.chart.accounts[pattern]![field]];
-      const isMeant = (code: string) => limits.some((limit) => statedIn(limit, code) === null);
-      const codes = lacking(rules.inForce[pattern]![field], rules.inForce[wider]![field], rules);
-      if (!codes.every(isMeant)) byPattern.set(pattern, [...(byPattern.get(pattern) ?? []), each]);
-    }
-    return [...byPattern].map(([pattern, dropped]) => ({
-      code: "PACIOLI_LIMIT_DROPPED",
-      text: this.textOf(pattern, dropped),
-      isNew: dropped.some((each) => added.has(each)),
-    }));
-  }
-
-  private textOf(pattern: string, dropped: readonly Unlimited[]): string {
-    const { rules } = this;
-    const limits = dropped.map(({ field, wider }) => `the ${field} of ${wider}`).join(" or ");
-    const widerOnes = rules.widerThan(pattern).map(({ text }) => text);
-    const canInherit =
-      !rules.chart.inherit && dropped.every(({ wider }) => widerOnes.includes(wider));
-    const advice = `${canInherit ? 'give the chart "inherit": true, or ' : ""}give it its own limit or null`;
-    const names = [...new Set(dropped.flatMap((each) => each.names ?? []))];
-    const examples = names.length === 0 ? "" : ` In use: ${names.join(", ")}.`;
-    return `${pattern} does not get ${limits}; ${advice}.${examples}`;
-  }
+/**
+ * Returns the patterns that newly lack a limit, and in a dry run also the stored ones that have never said `null`.
+ * @throws {Refused} if a new one does not say `null`.
+ */
+export function droppedLimits(
+  before: Rules | undefined,
+  rules: Rules,
+  part: ChartPart,
+  dryRun: boolean,
+): Unlimited[] {
+  const old = new Set(before && unlimitedIn(before).map((each) => JSON.stringify(each)));
+  return unlimitedIn(rules).filter((each) => {
+    const { pattern, field, wider } = each;
+    // Only a chart with `inherit` keeps a `null`.
+    const limits = [part.accounts?.[pattern]?.[field], rules.chart.accounts[pattern]![field]];
+    const codes = lacking(rules.inForce[pattern]![field], rules.inForce[wider]![field], rules);
+    const lost = codes.find((code) => limits.every((limit) => statedIn(limit, code) !== null));
+    if (old.has(JSON.stringify(each))) return dryRun && lost !== undefined;
+    if (lost === undefined) return true;
+    const currency = isObject(rules.inForce[pattern]![field]) ? ` in ${lost}` : "";
+    throw new Refused(
+      "chart_conflict",
+      `${pattern} would not get the ${field} of ${wider}${currency}; give it its own ${field}, or null for no limit`,
+    );
+  });
 }
 
-/** A program that defines its chart again and again gets each warning once. */
-export function warnOfLimits(book: string, { code, text, isNew }: Warning): void {
-  (isNew ? warn : warnOnce)({ code, text: `book ${book}: ${text}` });
+/** Adds the names in use that each pattern applies to, unless they have that limit themselves. */
+export async function addNames(
+  channel: ReadChannel,
+  all: Unlimited[],
+  rules: Rules,
+): Promise<void> {
+  for (const unlimited of all) {
+    const { pattern, field, wider } = unlimited;
+    const source = namesSource(fixedPrefixOf(pattern), [], (name, own) => {
+      if (rules.of(name) !== rules.inForce[pattern]) return null;
+      return lacking(own[field], rules.inForce[wider]![field], rules).length > 0 ? name : null;
+    });
+    const list = pagesOf(channel, async () => source);
+    unlimited.names = (await list.page({ limit: namesShownMax })).items;
+  }
 }

@@ -75,5 +75,7 @@ export function mergedSharedLimit(
 ): LimitPart | undefined {
   if (given === undefined) return known;
   if (!isObject(given) || known === undefined) return given;
+  if (typeof known === "string" && Object.values(given).every((amount) => amount === known))
+    return known;
   return { ...(isObject(known) ? known : { [laterCurrencies]: known }), ...given };
 }

@@ -2,10 +2,9 @@
  * A *trap* is a valid call that probably does less than its caller means. A *doubt* is a reason to look for one: the call
  * alone does not show the trap, so watch.ts reads the book afterwards.
  */
-import type { KnownChart } from "../charts/known-chart.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 
-export type TrapCode = "PACIOLI_LIMIT_ON_PARENT" | "PACIOLI_GUARD_ON_NOTHING";
+export type TrapCode = "PACIOLI_GUARD_ON_NOTHING";
 
 export interface Doubt {
   readonly code: TrapCode;
@@ -15,21 +14,10 @@ export interface Doubt {
   look(channel: ReadChannel): Promise<string | null>;
 }
 
-/** What a watcher must know of an entry. */
-export interface WatchedEntry {
-  readonly chart: KnownChart;
-  /** The accounts of its lines. */
-  readonly names: readonly string[];
-  readonly doubts: readonly Doubt[];
-}
-
 /** The calls to a book tell it what they have done. watch.ts implements it with reads of that book. */
 export interface Watcher {
-  /** The caller gives the result to `afterEntry`. */
-  doubtsOf(entry: WatchedEntry): readonly Doubt[];
   /** The ledger has accepted the entry, and it was no replay. */
   afterEntry(doubts: readonly Doubt[]): void;
-  afterDefine(): void;
   /** A short program ends before any timer, so this makes a last round of looks. It does not reject. */
   close(): Promise<void>;
 }

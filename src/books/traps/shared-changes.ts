@@ -8,8 +8,8 @@ import { isObject } from "../../protocol/books/chart.ts";
 import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { SharedPattern } from "../../protocol/books/shared.ts";
-import type { Warning } from "../charts/dropped-limits.ts";
 import type { Defined } from "../types.ts";
+import type { Notice } from "../warnings.ts";
 
 /** The names that are tried for one pattern. */
 const namesMax = 64;
@@ -86,22 +86,13 @@ export function sharedChanges(
   };
 }
 
-export function sharedWarnings(changes: SharedChanges, { chart }: Rules): Warning[] {
-  const { sharedRemoved = [], guardsTurned = [] } = changes;
-  return [
-    ...sharedRemoved.map((pattern) => ({
-      code: "PACIOLI_SHARED_LIMIT_REMOVED" as const,
-      text: `null in shared removes a limit from the branches of ${pattern}; to keep it, give it an amount`,
-      isNew: true,
-    })),
-    ...guardsTurned.map((pattern) => {
-      const { side } = chart.shared![pattern]!;
-      const old = side === "debit" ? "credit" : "debit";
-      return {
-        code: "PACIOLI_GUARD_SIDE_TURNED" as const,
-        text: `${pattern} in shared counts ${side}s as positive on branches whose balance may count ${old}s, so check the signs of its min and max; a guard or upTo without side does the same from now on, and to keep its meaning, give it side: "${old}"`,
-        isNew: true,
-      };
-    }),
-  ];
+export function sharedWarnings({ guardsTurned = [] }: SharedChanges, { chart }: Rules): Notice[] {
+  return guardsTurned.map((pattern) => {
+    const { side } = chart.shared![pattern]!;
+    const old = side === "debit" ? "credit" : "debit";
+    return {
+      code: "PACIOLI_GUARD_SIDE_TURNED",
+      text: `${pattern} in shared counts ${side}s as positive on branches whose balance may count ${old}s, so check the signs of its min and max; a guard or upTo without side does the same from now on, and to keep its meaning, give it side: "${old}"`,
+    };
+  });
 }

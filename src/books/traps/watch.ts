@@ -13,8 +13,7 @@ import { none } from "../input.ts";
 import type { Channel } from "../transport/channel.ts";
 import { warn } from "../warnings.ts";
 import { readAside } from "./aside.ts";
-import type { Doubt, TrapCode, WatchedEntry, Watcher } from "./doubts.ts";
-import { LimitedParents } from "./parent-limits.ts";
+import type { Doubt, TrapCode, Watcher } from "./doubts.ts";
 
 /** The doubts of this long share their requests. */
 const gatherMs = 100;
@@ -32,7 +31,6 @@ const solventAtMs = new WeakMap<SendRequest, number>();
 const emitted = new Map<TrapCode, Set<string>>();
 
 export class Watch implements Watcher {
-  private readonly parents = new LimitedParents();
   /** By code and subject. Null once the code has warned. */
   private readonly waiting = new Map<TrapCode, Map<string, Doubt> | null>();
   /** Set until its round has ended. */
@@ -42,19 +40,9 @@ export class Watch implements Watcher {
 
   constructor(private readonly channel: Channel) {}
 
-  doubtsOf({ doubts, names, chart }: WatchedEntry): readonly Doubt[] {
-    const above = this.parents.doubtsAbove(names, chart);
-    return above.length === 0 ? doubts : [...doubts, ...above];
-  }
-
   afterEntry(doubts: readonly Doubt[]): void {
     if (doubts.length > 0 && (solventAtMs.get(this.channel.send) ?? 0) <= performance.now())
       this.add(doubts);
-  }
-
-  afterDefine(): void {
-    const { chart } = this.channel;
-    if (chart !== null) this.add(this.parents.doubtsOfChart(chart));
   }
 
   async close(): Promise<void> {

@@ -2,13 +2,10 @@
 
 import { channelOf } from "../../books/book.ts";
 import { define } from "../../books/charts/define.ts";
-import type { Warning } from "../../books/charts/dropped-limits.ts";
 import type { Books, ChartChange, ChartPart } from "../../books/index.ts";
 import { requireValues } from "../../books/missing.ts";
-import { limitOnParentIn } from "../../books/traps/parent-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
-import type { Rules } from "../../protocol/books/rules.ts";
 import { setTitles, splitTitles, type TitleChange } from "./chart-titles.ts";
 import { readJson } from "./json-file.ts";
 import type { BooksValues } from "./syntax.ts";
@@ -42,25 +39,22 @@ export async function defineChart(
   const dryRun = values["dry-run"];
   const { chart, titles } = splitTitles(file);
   const warnings: string[] = [];
-  const warn = ({ text }: Pick<Warning, "text">): void =>
+  const warn = ({ text }: { text: string }): void =>
     void warnings.push(`pacioli: ${oneLine(text)}\n`);
   const channel = channelOf(books);
-  let rules: Rules | undefined;
   let steps = 0;
   const counted = (): void => {
     steps += 1;
     if (steps === 1) terminal.error(countingNote);
   };
   requireValues("strict", "a chart", chart);
-  const merged = await define(
-    channel,
-    chart,
-    { dryRun },
-    { warn, counted, merged: (all) => (rules = all) },
-  );
-  // The chart may be stored by now, so a failed read must not fail the command.
-  const trap = rules && (await limitOnParentIn(channel, rules).catch(() => null));
-  if (trap) warn({ text: trap });
+  const merged = await define(channel, chart, { dryRun }, { warn, counted });
+  for (const { pattern, field, wider, names = [] } of dryRun ? merged.unlimited : []) {
+    const inUse = names.length === 0 ? "" : `; in use: ${names.join(", ")}`;
+    warn({ text: `${pattern} does not get the ${field} of ${wider}${inUse}` });
+  }
+  for (const pattern of dryRun ? (merged.sharedRemoved ?? []) : [])
+    warn({ text: `null in shared removes a limit from the branches of ${pattern}` });
   if (merged.needSide !== undefined) warn({ text: needSideText(merged.needSide) });
   for (const { account, fields } of merged.missBelow ?? [])
     warn({

@@ -19,7 +19,7 @@ const ofNewEntry = {
 
 const details: Partial<Record<Action, Details>> = {
   define: {
-    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value. With "inherit": true, a narrower pattern keeps the limits of a wider one. A new pattern in "shared" counts the existing accounts first; if that is interrupted, repeat the command.',
+    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value. To change or remove a limit, raise its "revision". A new pattern in "shared" counts the existing accounts first; if that is interrupted, repeat the command.',
     examples: ["--file=shop.pacioli chart.json", "--dry-run chart.json"],
   },
   post: {

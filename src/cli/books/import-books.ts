@@ -142,12 +142,12 @@ function outcome(result: ImportResult, isDry: boolean): string {
 /** Each account has one line, for editing. Returns what to do next. */
 async function writeChart(
   path: string,
-  { zone, currencies, inherit, accounts }: ProposedChart,
+  { zone, currencies, accounts }: ProposedChart,
 ): Promise<string> {
   const lines = Object.entries(accounts).map(
     ([name, rule]) => `\n    ${jsonLine(name)}: ${jsonLine(rule)}`,
   );
-  const text = `{\n  "zone": ${jsonLine(zone)},\n  "currencies": ${jsonLine(currencies)},\n  "inherit": ${inherit},\n  "accounts": {${lines.join(",")}\n  }\n}\n`;
+  const text = `{\n  "zone": ${jsonLine(zone)},\n  "currencies": ${jsonLine(currencies)},\n  "accounts": {${lines.join(",")}\n  }\n}\n`;
   await writeOutput(userPath(path), (file) => file.append(Buffer.from(text)));
   const task = Object.values(accounts).some(({ type }) => type === "?")
     ? 'replace each "?" with asset, liability, equity, income or expense'

@@ -7,9 +7,9 @@
 import type { FastifyRequest } from "fastify";
 import { channelOf, shownChart } from "../../books/book.ts";
 import { define } from "../../books/charts/define.ts";
-import { warnOfLimits } from "../../books/charts/dropped-limits.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
+import { warnOfBook } from "../../books/warnings.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
 import { isObject, type NewSettings, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
@@ -26,16 +26,14 @@ export async function defineChart(
 ): Promise<Defined> {
   const channel = channelOf(books);
   const { socket } = request.raw;
-  const defined = await channel.calls.during(() =>
+  return channel.calls.during(() =>
     define(channel, part, options, {
       check: (known) => checkState(request, shownChart(known)),
       // While older accounts are counted, the connection is silent, but not idle.
       counted: () => void socket.setTimeout(socket.timeout ?? 0),
-      warn: (warning) => options.dryRun || warnOfLimits(channel.book, warning),
+      warn: (warning) => options.dryRun || warnOfBook(channel.book, warning),
     }),
   );
-  if (!options.dryRun) channel.watch?.afterDefine();
-  return defined;
 }
 
 function mergedMap(known: object | undefined, patch: object): Record<string, string> {

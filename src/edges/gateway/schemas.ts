@@ -88,7 +88,7 @@ const fiscalYearStart = optional(text("The month and day on which a fiscal year 
 const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
 const inherit = optional(
   flag(
-    "A name or pattern has the limits of the wider patterns, unless it states its own or `null`.",
+    "A name or pattern has the limits of the wider patterns, unless it states its own or `null`. It is on in a new book.",
   ),
 );
 const lockedThrough = day("Entries up to this day are refused.");
@@ -109,7 +109,10 @@ const accounts = mapOf(
   object({ type, ...ruleBounds }, "Rule"),
   "By name, or by a pattern with `*`.",
 );
-const RulePart = object({ type: optional(type), ...ruleBounds }, "RulePart");
+const exactRule = optional(
+  flag("Confirms that a new limit leaves out the patterns below its name."),
+);
+const RulePart = object({ type: optional(type), ...ruleBounds, exact: exactRule }, "RulePart");
 const sharedSide = oneOf(
   ["debit", "credit"],
   "The side that counts as positive. It never changes.",

@@ -79,7 +79,7 @@ export class AmountCount {
 }
 
 /** Returns a function that finds a rule in force. It visits all currencies only for a rule with an amount for all. */
-export function inheritor(chart: Chart): (pattern: string, own: Rule) => Rule {
+function inheritor(chart: Chart): (pattern: string, own: Rule) => Rule {
   const rules = new Rules(chart);
   const positions = new Map(rules.currencies.map((code, position) => [code, position]));
 

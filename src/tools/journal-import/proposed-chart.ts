@@ -2,17 +2,15 @@
  * Proposes the currencies and accounts that a book lacks for a journal. A type can never be changed, so it is filled in
  * only where the file states it. Elsewhere it is "?", which `define` refuses.
  */
-import { isDeepStrictEqual } from "node:util";
 import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import type { AccountType } from "../../protocol/books/account-types.ts";
-import type { Chart, Rule } from "../../protocol/books/chart.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
-import { inheritor } from "../../protocol/books/inheritance.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { JournalFile } from "./journal-file.ts";
 import type { FileAccount } from "./posting.ts";
 
-export interface ProposedChart extends Pick<Chart, "zone" | "currencies" | "inherit"> {
+export interface ProposedChart extends Pick<Chart, "zone" | "currencies"> {
   accounts: Record<string, { type: AccountType | "?"; title?: string }>;
 }
 
@@ -82,10 +80,5 @@ export function proposeChart(chart: Chart, accounts: readonly FileAccount[]): Pr
     else proposed.set(parts.length > 1 && type === ofBranch ? `${parts[0]}:*` : name, { type });
   }
   const { zone, currencies } = chart;
-  // A proposal must not put limits on the accounts that the book has.
-  const inheriting = inheritor(chart);
-  const isUnchanged = ([pattern, own]: [string, Rule]) =>
-    isDeepStrictEqual(own, inheriting(pattern, own));
-  const inherit = chart.inherit || Object.entries(chart.accounts).every(isUnchanged);
-  return { zone, currencies, inherit, accounts: Object.fromEntries(proposed) };
+  return { zone, currencies, accounts: Object.fromEntries(proposed) };
 }

@@ -152,7 +152,12 @@ export class Application {
         }
         case "define": {
           const currencies = Object.fromEntries(call.currencies.map((id) => [id, decimals[id]]));
-          await books.define({ zone: "UTC", currencies, inherit: true, accounts: accountRules });
+          // Earlier releases inherit only with the option.
+          const chart = { zone: "UTC", currencies, inherit: true, accounts: accountRules };
+          await books.define(chart).catch((error) => {
+            if (!/in shared needs an amount/.test(error.message)) throw error;
+            return books.define({ ...chart, shared: sharedRulesIn(call.currencies) });
+          });
           return { status: "ok" };
         }
         case "share":
@@ -231,4 +236,16 @@ export const figureOf = (money: string): number => Number.parseFloat(money);
 export function lineOf(line: { debit: string; credit: string; amount: string }): Line {
   const currency = line.amount.split(" ")[1] as Currency;
   return { debit: line.debit, credit: line.credit, amount: figureOf(line.amount), currency };
+}
+
+/** A new currency needs its amount in each shared limit. */
+function sharedRulesIn(codes: readonly string[]) {
+  const rules = Object.entries(sharedRules).map(([pattern, { side: _, ...limits }]) => {
+    const byCurrency = Object.entries(limits).map(([field, amount]) => [
+      field,
+      Object.fromEntries(codes.map((code) => [code, amount])),
+    ]);
+    return [pattern, Object.fromEntries(byCurrency)];
+  });
+  return Object.fromEntries(rules);
 }
