@@ -331,7 +331,7 @@ test("so is a part of the chart", async () => {
   const { books, lost, restored } = await evictedAt(Operation.changeBook, "none");
   await lost.define({
     revision: 1,
-    accounts: { "wallets:*": { type: "liability", min: "-1000" } },
+    accounts: { "wallets:*": { type: "liability", min: null } },
   });
   await restored.define({ accounts: { "wallets:*": { type: "liability", max: "0" } } });
   await books.define({ currencies: { EUR: 2 } });

@@ -108,7 +108,9 @@ async function oweBelow(books: Books): Promise<void> {
 }
 
 test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
-  for (const [prepare, entry, pattern] of [[async () => {}, misspelt, onNothing]] as const) {
+  for (const [prepare, entry, pattern] of [
+    [async (_: Books) => {}, misspelt, onNothing],
+  ] as const) {
     const { books } = await open();
     await prepare(books);
     expect(warnings).toEqual([]);

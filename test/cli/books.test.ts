@@ -199,8 +199,8 @@ test("define shows a dry run, ignores an older revision, and reads a file in its
   const narrower = '{"zone": "UTC", "accounts": {"wallets:x": {"type": "liability"}}}';
   expect(await command("define", saved("narrower.json", narrower), book, "--dry-run")).toEqual({
     code: 0,
-    out: 'zone: "Europe/Berlin" -> "UTC"\ntype of wallets:x: none -> "liability"\nwould define the book charts\n',
-    error: expect.stringContaining("wallets:x does not get the min of wallets:*"),
+    out: 'zone: "Europe/Berlin" -> "UTC"\ntype of wallets:x: none -> "liability"\nmin of wallets:x: none -> "0"\nwould define the book charts\n',
+    error: "",
   });
   expect(await printed("define", saved("old.json", '{"revision": 1, "zone": "UTC"}'), book)).toBe(
     "ignored revision 1, because the book charts has 2\n",
