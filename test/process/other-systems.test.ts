@@ -33,7 +33,7 @@ function program(system: string, setUp: string, body: string, env: object = {}) 
     ${setUp}
     require("node:module").syncBuiltinESMExports();
     (async () => {
-      const { platform, platformRules } = await import(${built("dist/native/platform.js")});
+      const { platform, platformRules } = await import(${built("dist/native/system/platform.js")});
       Object.assign(platform, platformRules("${system}"));
       const { openBooks } = await import(${built("dist/books/index.js")});
       const open = async (path = "shop.pacioli") => {

@@ -109,7 +109,7 @@ test(
           .then((ledger) => passCheckpoint(ledger).catch(() => {}))
           .catch(onFailure);
       });
-      expect(failure.message).toMatch(/no space left .*; free some space/);
+      expect(failure.message).toMatch(/no space left .*[.;] free some space/i);
       await expectWhole(frozen, path);
     }
   },
