@@ -115,7 +115,8 @@ function attribute(
   const open = shares.filter(({ units }) => units > 0n);
   const touched = take(open, unnamed);
   if (isAddedToAny) return shares;
-  // A missing memo may just have been left out. So it names the lines without one only if their order agrees.
+  // A caller may just have left a memo out. So such a line names the lines without a memo only if it took
+  // from no others.
   const isBare = unnamed === (taken.get("") ?? 0n) && touched.every(({ memo }) => memo === "");
   return isBare || hasOneMemo(open) ? [] : open;
 }

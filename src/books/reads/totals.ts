@@ -49,7 +49,7 @@ export interface Sum {
   credits: bigint;
 }
 
-/** Of the `accountTotals` at words[at]. */
+/** Decodes the sum in the record of `accountTotals` that begins at words[at]. */
 export function sumAt(words: Uint32Array, at: number): Sum {
   const before = at + accountTotals.before;
   const through = at + accountTotals.through;

@@ -141,7 +141,7 @@ export class LimitedParents {
   private chart: KnownChart | null = null;
   private matchers: readonly RegExp[] = none;
   private readonly updated = new Set<string>();
-  /** 1 at the lengths of `updated`. It spares most entries a new string. */
+  /** This has a 1 at the length of each name in `updated`, so most entries need no new string. */
   private lengths: Uint8Array | null = null;
   private readonly cleared = new Set<string>();
 

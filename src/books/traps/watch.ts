@@ -18,7 +18,7 @@ import { LimitedParents } from "./parent-limits.ts";
 
 /** The doubts of this long share their requests. */
 const gatherMs = 100;
-/** A round waits so many times more for a moment without calls. A busy service may never have one. */
+/** A round of checks is put off this many times while calls are open. A busy service may never have one. */
 const deferralsMax = 50;
 /** For each code. A round takes as many as one request has reads. */
 const [waitingMax, roundMax] = [1024, 256];

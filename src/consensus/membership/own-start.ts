@@ -137,7 +137,7 @@ export class OwnStart {
     const { notes, process } = superblock;
     if (process.isCounted || isStandby) return;
     if (superblock.refusal !== Refusal.none || superblock.busy) return;
-    // Every member runs a release that reads such pings once the log has an op of their level.
+    // Counting begins at level 8. Before that, a peer may run a release that drops a ping which names a start.
     const begins = status === Status.normal && formatLevel(headLevel)!.countsStarts;
     if (notes[countAt] === 0 && !begins) return;
     process.isCounted = true;
