@@ -23,7 +23,7 @@ test.each([
   ["old-pong-counts", "counts a pong to an earlier start"],
   ["sync-skips-vote", "no primary has a quorum"],
   ["sync-acks-ahead", "while it syncs"],
-  ["sync-unguarded", "no complete checkpoint would remain"],
+  ["sync-unguarded", "for a state sync, but only 1 others have got as far"],
 ])("the search finds %s", (name, reason) => {
   const canary = promiseCanaries.find((each) => each.name === name);
   expect(searchElections(fullBounds[searchOfCanary[name]!], canary).failure).toContain(reason);
