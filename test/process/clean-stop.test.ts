@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
+import { reachesEnd, readCatalog } from "../../src/backup/catalog.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Follower, now, statusOf } from "../backup/backups.ts";
@@ -45,14 +46,16 @@ test("a backup, inspect, the last release and a session continue after the final
   const folder = join(temporaryFolder(), "backup");
   const follower = new Follower(folder, [`--addresses=${port}`, "--interval=50ms"]);
   await follower.untilRestorable(now());
+  // With the raise and the session, these fill the first interval. The load then ends before op 40, and pulses follow.
+  for (let id = 100n; id < 117n; id += 1n) await client.createAccounts([makeAccount(id)]);
   await load(client);
-  const loaded = now();
   expect(await server.stop()).toEqual({ code: 0, signal: null });
-  expect(server.log).toMatch(/writing a checkpoint at op 20\b/);
-  await follower.untilRestorable(loaded);
+  expect(server.log).toMatch(/writing a checkpoint at op 40\b/);
+  await follower.until(async () => reachesEnd(await readCatalog(folder), 40));
   await follower.stop();
   expect(await statusOf(folder, "verify")).toMatchObject({ status: 0 });
   expect((await pacioliHere(["inspect", "integrity", path])).status).toBe(0);
+  expect((await pacioliHere(["inspect", "wal", path])).stdout).toMatch(/^40 .* pulse /m);
 
   const released = await ServerProcess.start(path, { port, main: releasedMain(lastRelease) });
   await client.createTransfers([makeTransfer(10n ** 9n, 1n, 2n, 1n)]);
