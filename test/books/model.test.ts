@@ -8,6 +8,7 @@ import {
   sharedSituations,
   situations,
 } from "../reference/books/books.ts";
+import { lawSituations } from "../reference/books/laws.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
 import {
@@ -300,7 +301,7 @@ test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
     createAccounts(rig, 1n, 2n);
     for (let steps = 0; steps < 150; steps += 1) step(rig);
     rig.raise(9);
-    const missing = () => branchSituations.filter((what) => !seen.has(what));
+    const missing = () => [...branchSituations, ...lawSituations].filter((what) => !seen.has(what));
     // Some seeds need more requests to reach every situation.
     for (let steps = 1; steps < (missing().length > 0 ? 4000 : 600); steps += 1) {
       step(rig);

@@ -27,7 +27,8 @@ import {
   type Stored,
   settlesForced,
 } from "./book.ts";
-import { encodeRemainder, requireNetRefunds } from "./refunds.ts";
+import { type lawSituations, requireLaws } from "./laws.ts";
+import { encodeRemainder } from "./refunds.ts";
 import { sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
@@ -192,6 +193,7 @@ type Situation = (
   | typeof sharedSituations
   | typeof branchSituations
   | typeof refundSituations
+  | typeof lawSituations
 )[number];
 
 /** What booking an entry would do. */
@@ -354,7 +356,7 @@ export class ReferenceBooks {
     if (target && !isPart(entry)) this.openHolds.delete(target);
     if (target) chainOf(target, resolved).push(booked);
     for (const one of resolved.remainders ?? []) one.owner.rests.push({ since, ...one });
-    if (entry.reverses) requireNetRefunds(booked);
+    requireLaws(booked, (situation) => this.count(situation));
     this.booked.push(booked);
     this.countBooked(booked);
   }

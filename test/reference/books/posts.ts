@@ -5,6 +5,7 @@
 import { type Book, isUnder, namedBy, type Resolved } from "./book.ts";
 import { type Plan, planOf, type ReferenceBooks } from "./books.ts";
 import { Branch, branchAccountsMax, branchesOf, ownBranchOfLine } from "./branches.ts";
+import { requireFairRefusal } from "./laws.ts";
 import { changedBy, nets, partFault, reverseNet, shortFault } from "./refunds.ts";
 import { idsAreFree, type Room } from "./room.ts";
 import {
@@ -16,7 +17,7 @@ import {
   sumFigure,
   workOut,
 } from "./rules.ts";
-import { sharedBound, sumsAbove } from "./shared.ts";
+import { sharedBound, sumGrowsByDebit, sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
   amounts,
@@ -285,6 +286,14 @@ export class Posts {
     if (refusal?.status === "account_frozen") {
       const above = book.frozenBranch(nameOf(refusal.about!.account));
       if (above && !book.settingsOf(above).frozenBelow) books.count("frozen by a name above");
+    }
+    if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {
+      const { about, ofSum } = refusal;
+      const ofShared = ofSum?.isOfName === false;
+      const byDebit = ofShared
+        ? sumGrowsByDebit(book.chart, nameOf(about!.account))!
+        : book.growsByDebit(about!.account);
+      requireFairRefusal(resolved, refusal, byDebit, ofSum !== undefined);
     }
     if (refusal?.ofSum) this.countRefusedBySum(refusal);
     else if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {

@@ -257,26 +257,6 @@ export function partFault(part: Resolved, room: Room): Refusal | null {
   return null;
 }
 
-/**
- * The law of refunds, for a reversal that was just booked. It uses no remainder, and adds up the lines of all entries below
- * the original instead: between any two accounts, its refunds less their bounces are from zero to what it has moved.
- */
-export function requireNetRefunds(reversal: Booked): void {
-  let original = reversal;
-  while (original.entry.reverses) original = original.target!;
-  const net = new Sums();
-  const add = ({ lines, followers }: Booked, isTurned: boolean): void => {
-    for (const line of lines)
-      net.add(pairOf(isTurned ? turned(line) : line), isTurned ? -line.amount : line.amount);
-    for (const follower of followers) add(follower, !isTurned);
-  };
-  add(original, false);
-  const { has } = new Tally(original);
-  for (const [pair, left] of net)
-    if (left < 0n || left > has.of(pair))
-      throw new Error(`the refunds of ${original.entry.key} leave ${left} of ${has.of(pair)}`);
-}
-
 /** For an entry that its link allows otherwise: the refusal of a whole reversal that an old bounce would leave short. */
 export function shortFault(
   { entry, target, lines }: Pick<Resolved, "entry" | "target" | "lines">,
