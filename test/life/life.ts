@@ -30,6 +30,13 @@ export interface Mark {
 /** A primary needs one tick to expire plain holds, once its cluster has agreed on the time. */
 const expiryTicksMax = 1000;
 
+const ruleSituations = {
+  "freeze above": "a freeze refuses an account below its name",
+  "limit above": "a name's limit refuses an entry for its branch",
+  "accounts below": "the accounts below a name lower its payout",
+  item: "an item refuses a refund",
+} as const;
+
 export class Life {
   readonly random: Prng;
   readonly clock = new Clock();
@@ -156,7 +163,8 @@ export class Life {
       this.model.callTogether(group.map((call) => atLevel(call, this.cluster.level))),
     );
     for (const [index, call] of calls.entries()) {
-      const { status, moved, verdict, bySum = false } = outcomes[index]!;
+      const { status, moved, verdict, bySum = false, byRule } = outcomes[index]!;
+      if (byRule !== undefined) this.reach(ruleSituations[byRule]);
       this.reach("a shared limit refuses an entry", bySum);
       this.reach(
         "a shared limit refuses the last release",

@@ -11,10 +11,13 @@ import type { Life } from "./life.ts";
 import type { Book, Entry } from "./model/book.ts";
 import {
   type Bound,
+  branchFields,
   type Currency,
   dayAfter,
   dayAt,
   decimals,
+  firmAccounts,
+  firms,
   guests,
   type Line,
   opposite,
@@ -26,6 +29,7 @@ import {
   walletBranch,
   wallets,
 } from "./model/calls.ts";
+import { hasItems, items } from "./model/items.ts";
 import type { Application } from "./world/application.ts";
 
 export interface Weighted {
@@ -363,6 +367,73 @@ async function changeSharedMin(caller: Caller): Promise<void> {
   await caller.update({ sharedMin: removes ? null : `${min}` }, name);
 }
 
+/** Sets or lifts a freeze or limit of a firm, near its figures. The last release cannot restate a value, so it never does. */
+async function changeFirm(caller: Caller): Promise<void> {
+  const { life, book, currency, application } = caller;
+  const { random } = life;
+  const account = life.pick(firms);
+  const known = book.settings.get(account) ?? {};
+  const field = known.frozen && random.chance(0.7) ? "frozen" : life.pick(branchFields);
+  const branch = book.branch(account, currency);
+  const limit =
+    field === "min"
+      ? `${Math.min(0, branch.lowest("credit")) - random.range(1, 40)}`
+      : `${Math.max(0, branch.highest("credit")) + random.range(1, 40)}`;
+  const lifts = known[field] && (known[field] === limit || random.chance(0.4));
+  const isOld = application === life.oldProgram;
+  const repeats = known[field] && !isOld && random.chance(0.3);
+  const fresh = field === "frozen" ? !known.frozen : lifts ? null : limit;
+  const value = repeats ? known[field] : fresh;
+  const isNewLevel = life.cluster.level >= 9;
+  const exact = isNewLevel && !isOld && Boolean(value) && random.chance(0.2);
+  const settings = {
+    [field]: value,
+    [`${field} covers`]: (isNewLevel && value && !exact && true) || null,
+  };
+  await life.perform(
+    [{ kind: "update", book: caller.name, account, settings, exact }],
+    application,
+  );
+}
+
+/** Money enters, leaves or stays in a firm, and then all of one account is paid out. */
+async function tradeWithFirm(caller: Caller): Promise<void> {
+  const { life } = caller;
+  const { random } = life;
+  for (let count = 0; count < 4; count += 1) {
+    const account = life.pick(firmAccounts);
+    const other = life.pick(firmAccounts.filter((name) => name !== account));
+    const pair = [account, random.chance(0.8) ? "bank" : other];
+    if (random.chance(0.5)) pair.reverse();
+    const hold = random.chance(0.3) && holdOf(life);
+    const force = !hold && random.chance(0.15) && { account, past: ["limits", "frozen"] as const };
+    const lines = [caller.line(pair[0]!, pair[1]!, 60)];
+    await caller.post({ lines, ...(hold && { hold }), ...(force && { force }) });
+  }
+  const firm = life.pick(firms);
+  await caller.post({ lines: [caller.line("bank", firm, 40)] });
+  await caller.post({ lines: [{ ...caller.line(firm, "bank", 1), asks: "all", floor: 0 }] });
+}
+
+/** An order with two items, or an earlier one, gets refunds that name an item. Some bounce, and some are made again. */
+async function refundItems(caller: Caller): Promise<void> {
+  const { life, book } = caller;
+  const { random } = life;
+  const [earlier] = (random.chance(0.5) && caller.recent(hasItems)) || [];
+  const sold = items.map((memo) => ({ ...caller.line("bank", "sales", 20), memo }));
+  const order = earlier ?? (await caller.post({ lines: sold })).key;
+  for (let count = 0; count < 3 && book.entries.has(order); count += 1) {
+    const at = random.below(items.length);
+    const { amount, currency } = book.entries.get(order)!.lines[at]!;
+    const part = random.chance(0.6) ? amount : random.range(1, amount);
+    const lines = [{ debit: "sales", credit: "bank", amount: part, currency, memo: items[at]! }];
+    let { key } = await caller.post({ reverses: order, lines });
+    while (book.entries.has(key) && random.chance(0.5))
+      ({ key } = await caller.post({ reverses: key }));
+  }
+  if (random.chance(0.3)) await caller.post({ reverses: order });
+}
+
 /** The kinds that change a book's rules. A later change often takes back an earlier one. */
 export const ruleChanges: readonly Kind[] = [
   ofBooks("settings", 3, changeSettings),
@@ -392,6 +463,12 @@ export const ruleChanges: readonly Kind[] = [
   ofBooks("currency", 1, addCurrency),
   ofBooks("step of defining shared limits", 4, share),
   ofBooks("shared minimum of one branch", 4, changeSharedMin),
+  ofBooks("freeze or limit of a firm", 10, async (caller) => {
+    const { life, name: book, currency } = caller;
+    const isOld = life.random.chance(0.25);
+    await changeFirm(isOld ? new Caller(life, life.oldProgram, { book, currency }) : caller);
+    await tradeWithFirm(caller);
+  }),
 ];
 
 export const kinds: readonly Kind[] = [
@@ -437,6 +514,8 @@ export const kinds: readonly Kind[] = [
     const part = { debit: credit, credit: debit, amount: random.range(1, amount), currency };
     await caller.post(random.chance(0.6) ? { reverses, lines: [part] } : { reverses });
   }),
+  ofBooks("refunds of items", 9, refundItems),
+  ofBooks("trade with a firm", 4, tradeWithFirm),
   ofBooks("payout of a top-up", 5, async (caller) => {
     const { life, wallet } = caller;
     await topUp(caller);

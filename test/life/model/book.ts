@@ -9,12 +9,16 @@ import {
   type Balance,
   type BookCall,
   type BookEffect,
+  branchFields,
   type Currency,
+  covers,
   dayAfter,
   entryFact,
   type Facts,
+  firms,
   isAsset,
   isPart,
+  isUnder,
   type Line,
   limitedBy,
   linesText,
@@ -30,7 +34,8 @@ import {
   wallets,
 } from "./calls.ts";
 import { type Balances, Branch, judge } from "./guards.ts";
-import { breaksSharedLimit, type Move } from "./shared.ts";
+import { byItems, exceedsItem, hasItems, type Named, namedAfter, totalOf } from "./items.ts";
+import { breaksSum, type Move, nameLimitsOf, sharedLimitsOf } from "./shared.ts";
 
 export interface Entry {
   /** Null if a tool has only used up the key. */
@@ -41,7 +46,9 @@ export interface Entry {
   state: string;
   /** Of each line, what no reversal has taken back, or what a hold still holds. */
   left: number[];
-  /** It is a reversal that has changed more than its target. */
+  /** Of an order with items. */
+  named?: Named;
+  /** It is a reversal that has changed more than its target, or has counted by item. */
   readonly nets?: boolean;
   /** Such a reversal has changed it. */
   isNetted?: boolean;
@@ -54,6 +61,12 @@ interface Plan {
   readonly target?: Entry;
   readonly state?: string;
   readonly left?: number[];
+}
+
+/** What a reversal leaves of an entry above its target. Null if it takes too much. */
+interface Change {
+  readonly entry: Entry;
+  readonly left: number[] | null;
 }
 
 const none: Balance = { posted: 0, debits: 0, debitsHeld: 0, creditsHeld: 0 };
@@ -132,6 +145,9 @@ export class Book {
         ([field, value]) => value !== (before[field as keyof Settings] ?? null),
       ),
     );
+    // A freeze or limit that covers says so again with each new value.
+    for (const field of branchFields)
+      if (field in changed && covers(given, field)) changed[`${field} covers`] = true;
     this.settings.set(account, { ...before, ...given });
     return { ...ok, changed, recorded: Object.keys(changed).length > 0 };
   }
@@ -153,15 +169,24 @@ export class Book {
     const takesAll = post.reverses !== undefined && post.lines === undefined && !post.copied;
     if (!post.isOfLevel8 && takesAll && this.hasOldBounce(post.reverses!))
       return { status: "exceeds_original" };
-    const nets = above.length > 0;
+    const sale = post.reverses === undefined ? undefined : saleOf(post, plan, above);
+    const countsItems = sale !== undefined && (above.length > 0 || netsItems(post, target!));
+    if (countsItems && !post.copied && exceedsItem(sale.order, sale.refund, sale.amount))
+      return { status: "exceeds_original", byRule: "item" };
+    const nets = above.length > 0 || countsItems;
     const released = post.settles === undefined ? [] : linesLeft(target!);
     const lines = this.workOut(post, plan.lines, released);
+    const alone = this.workOut({ ...post, isOfLevel8: true }, plan.lines, released);
+    const byRule = totalOf(lines) < totalOf(alone) ? "accounts below" : undefined;
     const passes = (name: string, setting: "limits" | "frozen"): boolean =>
       post.force?.account === name && post.force.past.includes(setting);
     const isFrozen = (name: string) => this.isFrozen(name) && !passes(name, "frozen");
     const moving = lines.filter(({ amount }) => amount > 0 || post.isOfLevel8);
-    if (!releases && moving.some(({ debit, credit }) => isFrozen(debit) || isFrozen(credit)))
-      return { status: "account_frozen" };
+    const frozen = releases ? undefined : moving.flatMap(namesOf).find(isFrozen);
+    if (frozen !== undefined) {
+      const isAbove = firms.some((name) => name !== frozen && this.freezes(name, frozen));
+      return { status: "account_frozen", byRule: isAbove ? "freeze above" : undefined };
+    }
     if (!post.copied && plan.lines.some((line) => this.raisesItsBranch(line)))
       return { status: "malformed" };
     if (post.guard?.stale) return { status: "version_changed" };
@@ -173,8 +198,11 @@ export class Book {
     const limited = [...after].filter(([id]) => !passes(id.split(" ")[0]!, "limits"));
     if (limited.some(([id, balance]) => this.breaksLimit(id, balance)))
       return { status: "beyond_limit" };
-    if (this.sharing === "in force" && this.breaksSharedLimits(post, lines, released, after))
+    const move = this.moveOf(post, lines, released, after);
+    if (this.sharing === "in force" && this.breaksSums(move, sharedBranches, sharedLimitsOf))
       return { status: "beyond_limit", bySum: true };
+    if (this.breaksSums(move, firms, (_, settings) => nameLimitsOf(settings)))
+      return { status: "beyond_limit", byRule: "limit above" };
     const branch = (changed?: Balances) => this.branch(bound!.name, bound!.currency, changed);
     const verdict = bound && judge(bound, releases ? [] : lines, branch(), branch(after));
     if (verdict?.fault) return { status: "expectation_failed", verdict };
@@ -190,6 +218,10 @@ export class Book {
       const state = !left!.some(Boolean) ? "reversed" : isWhole ? "posted" : "partly_reversed";
       Object.assign(entry, { left, state, isNetted: true });
     }
+    if (sale !== undefined) {
+      sale.order.named = namedAfter(sale.order, sale.refund, sale.amount);
+      if (countsItems) sale.order.left = byItems(sale.order);
+    }
     const deadline = post.hold?.hours === undefined ? undefined : hour + post.hold.hours;
     const state = post.hold ? "held" : adjusts ? "adjusted" : "posted";
     // Only a release gets here with a locked day. No life locks today.
@@ -200,7 +232,7 @@ export class Book {
       nets,
       ...booked(lines, deadline, state, after),
     });
-    return { ...ok, moved: [linesText(lines)], date, lines, verdict, nets };
+    return { ...ok, moved: [linesText(lines)], date, lines, verdict, nets, byRule };
   }
 
   /** Whether a bounce below the entry has given nothing back, and can still be reversed. */
@@ -215,7 +247,7 @@ export class Book {
 
   /** From level 9, a bounce gives back to the original, and its reversal takes again. `left` is null if that is too much. */
   private changesAbove(post: Post, { target, lines }: Plan) {
-    const changes: { entry: Entry; left: number[] | null }[] = [];
+    const changes: Change[] = [];
     let passesOn =
       !post.isOfLevel8 && Boolean(!post.copied || post.nets || target!.nets || target!.isNetted);
     for (let below = target!; passesOn && below.post!.reverses !== undefined; ) {
@@ -252,7 +284,12 @@ export class Book {
   private isFrozen(name: string): boolean {
     const { frozen, frozenBelow } = this.settings.get(name) ?? {};
     const branch = name.startsWith(`${walletBranch}:`) ? this.settings.get(walletBranch) : {};
-    return Boolean(frozen || frozenBelow || branch?.frozenBelow);
+    const isBelow = firms.some((firm) => this.freezes(firm, name));
+    return Boolean(frozen || frozenBelow || branch?.frozenBelow || isBelow);
+  }
+
+  private freezes(firm: string, name: string): boolean {
+    return isUnder(name, firm) && covers(this.settings.get(firm) ?? {}, "frozen");
   }
 
   /** Each line sees the balances after the release of the hold, and after the lines before it. */
@@ -270,12 +307,16 @@ export class Book {
             ? this.balancesAfter([], lines, released)
             : this.balancesAfter(lines, [], released);
           const account = limitedBy(line);
-          const above = (name: string, least: number): number =>
-            Math.max(0, this.branch(name, currency, soFar).lowest(sideOf(account)) - least);
+          const id = `${account} ${currency}`;
+          const balance = soFar.get(id) ?? this.balances.get(id) ?? none;
+          const own = new Branch(account, currency, new Map([[id, balance]]));
+          const isAlone = branch === undefined && post.isOfLevel8;
+          const above = (figures: Branch, least: number): number =>
+            Math.max(0, figures.lowest(sideOf(account)) - least);
           amount = Math.min(
             wanted,
-            above(branch ?? account, floor),
-            above(account, Math.min(0, floor)),
+            above(isAlone ? own : this.branch(branch ?? account, currency, soFar), floor),
+            above(own, branch === undefined ? floor : Math.min(0, floor)),
           );
         }
         rest = wanted - amount;
@@ -319,7 +360,7 @@ export class Book {
     return after;
   }
 
-  /** Only wallets have limits. A move back towards a limit never breaks it. */
+  /** Only wallets and firms have limits. A move back towards a limit never breaks it. */
   private breaksLimit(id: string, after: Balance): boolean {
     const name = id.split(" ")[0]!;
     const { min, max } = this.settings.get(name) ?? {};
@@ -333,19 +374,26 @@ export class Book {
     );
   }
 
-  private breaksSharedLimits(
+  private moveOf(
     post: Post,
     lines: readonly Line[],
     held: readonly Line[],
     changed: Balances,
-  ): boolean {
+  ): Move {
     const { balances: before } = this;
     const released = new Map([...before, ...this.balancesAfter([], [], held)]);
     const after = new Map([...before, ...changed]);
-    const move: Move = { post, lines, held, before, released, after };
-    return sharedBranches.some((name) =>
+    return { post, lines, held, before, released, after };
+  }
+
+  private breaksSums(
+    move: Move,
+    names: readonly string[],
+    limitsOf: typeof sharedLimitsOf,
+  ): boolean {
+    return names.some((name) =>
       [...this.currencies].some((currency) =>
-        breaksSharedLimit(move, name, currency, this.settings.get(name)),
+        breaksSum(move, name, currency, limitsOf(name, this.settings.get(name))),
       ),
     );
   }
@@ -378,6 +426,11 @@ export class Book {
     facts.set(`${book}: locked through`, this.lockedThrough);
     for (const name of wallets)
       facts.set(`${book}: settings of ${name}`, settingsFact(name, this.settings.get(name) ?? {}));
+    for (const name of firms) {
+      const settings = this.settings.get(name) ?? {};
+      const exact = branchFields.filter((field) => settings[field] && !covers(settings, field));
+      facts.set(`${book}: settings of ${name}`, `${settingsFact(name, settings)}, exact ${exact}`);
+    }
     for (const [key, entry] of this.entries) {
       const { date = "", by = "", texts } = entry.post ?? {};
       facts.set(`${book}: entry ${key}`, entryFact({ ...entry, date, by, texts }));
@@ -396,6 +449,25 @@ function booked(
 
 const linesLeft = ({ lines, left }: Entry): Line[] =>
   lines.map((line, at) => ({ ...line, amount: left[at]! }));
+
+const namesOf = ({ debit, credit }: Line): string[] => [debit, credit];
+
+/** Whether a refund of this order with items counts by item. */
+const netsItems = (post: Post, order: Entry): boolean =>
+  !post.isOfLevel8 && Boolean(!post.copied || post.nets || order.isNetted);
+
+/** What a reversal without lines would take of each line. */
+export const leftFor = (post: Post, target: Entry): number[] =>
+  hasItems(target) && netsItems(post, target) ? byItems(target) : target.left;
+
+/** The order with items that a reversal changes, the refund through which it does, and what it takes from the order. */
+function saleOf(post: Post, { target, lines }: Plan, above: readonly Change[]) {
+  const chain = [target!, ...above.map(({ entry }) => entry)];
+  const order = chain.at(-1)!;
+  if (!hasItems(order)) return undefined;
+  const amount = totalOf(lines) * (above.length % 2 === 0 ? 1 : -1);
+  return { order, refund: chain.at(-2)?.post ?? post, amount };
+}
 
 const isSamePair = (a: Line, b: Line): boolean =>
   a.debit === b.debit && a.credit === b.credit && a.currency === b.currency;
@@ -427,7 +499,7 @@ function planPart(post: Post, target: Entry): Plan | string {
 function planReversal(post: Post, target: Entry): Plan | string {
   if (target.post?.hold || target.lines.length === 0) return "not_posted";
   if (target.state === "reversed") return "already_reversed";
-  const open = linesLeft(target).map((line) => ({
+  const open = linesLeft({ ...target, left: leftFor(post, target) }).map((line) => ({
     ...line,
     debit: line.credit,
     credit: line.debit,

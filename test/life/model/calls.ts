@@ -29,6 +29,7 @@ export const accountRules = {
   "wallets:bob": { type: "liability" },
   "cards:*": { type: "liability", min: "0" },
   "cards:cy": { type: "liability", min: null },
+  "firms:*": { type: "liability" },
   "guests:*:credit": { type: "liability" },
   "guests:*:unpaid": { type: "asset" },
   "sales:*": { type: "income" },
@@ -54,6 +55,14 @@ export const minByRule = (name: string): string | null =>
 export const walletBranch = "wallets";
 /** Branches without a rule of their own. Each has the accounts `cards` and `transfers`, which may be overdrawn. */
 export const sellers = ["sellers:sam", "sellers:sue"] as const;
+/** Accounts without limits in the chart. The first two have others below them, and get freezes and limits from `update`. */
+export const firmAccounts = [
+  "firms:acme",
+  "firms:acme:east",
+  "firms:acme:east:card",
+  "firms:acme:west",
+] as const;
+export const firms = firmAccounts.slice(0, 2);
 export const plainLedger = 1;
 
 export const sharedRules = {
@@ -130,7 +139,7 @@ export interface Post {
   readonly copied?: boolean;
   /** It was sent at format level 8, where a freeze also refuses a line of zero, and a bounce gives nothing back. */
   readonly isOfLevel8?: boolean;
-  /** It copies a bounce that has given its amount back. */
+  /** It copies a bounce that has given its amount back, or a refund that has counted by item. */
   readonly nets?: boolean;
   readonly hold?: { readonly hours?: number };
   readonly settles?: string;
@@ -155,7 +164,15 @@ export interface Settings {
   readonly frozenBelow?: boolean;
   /** A branch's own shared minimum. */
   readonly sharedMin?: string | null;
+  /** For a firm: whether the field covers its branch. A call does not send these, but says what it must come to mean. */
+  readonly "frozen covers"?: true | null;
+  readonly "min covers"?: true | null;
+  readonly "max covers"?: true | null;
 }
+
+export const branchFields = ["frozen", "min", "max"] as const;
+export const covers = (settings: Settings, field: (typeof branchFields)[number]): boolean =>
+  Boolean(settings[field] && settings[`${field} covers`]);
 
 export const isPart = ({ action }: Post): boolean => /-part$|^increase$/.test(action ?? "");
 export const asksAmounts = ({ lines = [] }: Post): boolean =>
@@ -189,7 +206,7 @@ export type BookCall =
   | Post
   | { kind: "define"; book: string; currencies: readonly Currency[] }
   | { kind: "share"; book: string; until: Sharing }
-  | { kind: "update"; book: string; account: string; settings: Settings }
+  | { kind: "update"; book: string; account: string; settings: Settings; exact?: boolean }
   | { kind: "lock"; book: string; through: string; reopen: boolean };
 
 /** What an application sends. */
@@ -217,8 +234,10 @@ export interface Outcome {
   readonly lines?: readonly Line[];
   /** Of an entry's bound, unless something else has refused it before. */
   readonly verdict?: Verdict | undefined;
-  /** It is a reversal that has changed more than its target. */
+  /** It is a reversal that has changed more than its target, or has counted by item. */
   readonly nets?: boolean;
+  /** The rule of level 9 that has refused it, or has lowered its amount. */
+  readonly byRule?: "freeze above" | "limit above" | "accounts below" | "item" | undefined;
   /** A shared limit has refused it. */
   readonly bySum?: boolean;
   /** False if a book accepts the call without a new record. */

@@ -1,9 +1,10 @@
 /**
- * What the limits that a branch shares make of an entry (docs/protocol/books.md §10). It adds up the accounts each time, so
+ * What the limits of a branch make of an entry (docs/protocol/books.md §10 and §11). It adds up the accounts each time, so
  * it has no sums that could go wrong. No life forces a hold.
  */
 import {
   type Currency,
+  covers,
   isPart,
   isUnder,
   type Line,
@@ -42,14 +43,19 @@ function diverts({ post, lines, held }: Move, name: string, currency: Currency):
   });
 }
 
-export function breaksSharedLimit(
-  move: Move,
-  name: string,
-  currency: Currency,
-  { sharedMin }: Settings = {},
-): boolean {
-  const rule: { min?: string; max?: string } =
-    sharedRules[name.replace(/:.*/, ":*") as keyof typeof sharedRules];
+type Limits = Pick<Settings, "min" | "max">;
+
+export function sharedLimitsOf(name: string, { sharedMin }: Settings = {}): Limits {
+  const rule: Limits = sharedRules[name.replace(/:.*/, ":*") as keyof typeof sharedRules];
+  return { ...rule, ...(sharedMin && { min: sharedMin }) };
+}
+
+export const nameLimitsOf = (settings: Settings = {}): Limits => ({
+  min: covers(settings, "min") ? settings.min! : null,
+  max: covers(settings, "max") ? settings.max! : null,
+});
+
+export function breaksSum(move: Move, name: string, currency: Currency, rule: Limits): boolean {
   const earlier = diverts(move, name, currency) ? move.released : move.before;
   const { force } = move.post;
   const forced = force?.past.includes("limits") ? `${force.account} ${currency}` : "";
@@ -58,7 +64,7 @@ export function breaksSharedLimit(
   const excesses = (balances: Balances): number[] => {
     const branch = new Branch(name, currency, balances);
     return [
-      Number(sharedMin ?? rule.min ?? Number.NEGATIVE_INFINITY) - branch.lowest("credit"),
+      Number(rule.min ?? Number.NEGATIVE_INFINITY) - branch.lowest("credit"),
       branch.highest("credit") - Number(rule.max ?? Number.POSITIVE_INFINITY),
     ];
   };

@@ -6,6 +6,7 @@
  * it had expected is no such rule. A list stays or goes as a whole. A bound is judged on the side that it had.
  */
 import { transientStatuses } from "../../reference/records.ts";
+import { leftFor } from "./book.ts";
 import { asBooked, byList, type Line, type Post, type Transfers } from "./calls.ts";
 import { Model, type Past, statusName } from "./model.ts";
 
@@ -115,9 +116,10 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
 function takesOtherAmounts({ books }: Model, post: Post, booked: readonly Line[]): boolean {
   const link = post.settles ?? post.reverses;
   if (link === undefined || post.lines !== undefined || post.action === "release") return false;
-  const { left, lines } = books.get(post.book)!.entries.get(link)!;
+  const target = books.get(post.book)!.entries.get(link)!;
+  const { left, lines } = target;
   // A reversal omits the lines with nothing left.
-  const taken = post.reverses === undefined ? left : left.filter(Boolean);
+  const taken = post.reverses === undefined ? left : leftFor(post, target).filter(Boolean);
   return lines.length > 0 && `${taken}` !== `${booked.map(({ amount }) => amount)}`;
 }
 

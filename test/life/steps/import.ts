@@ -4,7 +4,8 @@
  */
 import { levelLatest } from "../../../src/core/format-level.ts";
 import type { Life } from "../life.ts";
-import { wallets } from "../model/calls.ts";
+import { atLevel, wallets } from "../model/calls.ts";
+import { Model } from "../model/model.ts";
 import { Caller, changeSettings, daysAgo, takeTurns, work } from "../workload.ts";
 import { countIn, type Printed } from "../world/commands.ts";
 import type { Step } from "./step.ts";
@@ -98,6 +99,13 @@ function judgeClaims(life: Life, printed: Printed): void {
   life.reach(
     "an import has a guard over a branch",
     entries.some(({ post }) => post?.bound),
+  );
+  const asNew = life.model.history.map((past) => ({ ...past, event: atLevel(past.event, 9) }));
+  life.reach(
+    "an import has an entry that level 9 would refuse",
+    Model.of(asNew).history.some(
+      ({ outcome }, at) => outcome.status !== "ok" && asNew[at]!.outcome.status === "ok",
+    ),
   );
   const sharings = [...books.values()].map(({ sharing }) => sharing);
   life.reach("an import has a shared limit", sharings.includes("in force"));

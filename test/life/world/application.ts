@@ -165,9 +165,13 @@ export class Application {
           else await defineUntilCrash(this.client, call.book, sharedRules, 2);
           return { status: "ok" };
         case "update": {
-          const { sharedMin: min, ...settings } = call.settings;
+          const { sharedMin: min, ...given } = call.settings;
+          const settings = Object.fromEntries(
+            Object.entries(given).filter(([field]) => !field.endsWith(" covers")),
+          );
+          const exact = call.exact && { exact: true };
           const shared = min !== undefined && { shared: { min } };
-          await books.update(call.account, { ...settings, ...shared });
+          await books.update(call.account, { ...settings, ...shared, ...exact });
           return { status: "ok" };
         }
         case "lock":

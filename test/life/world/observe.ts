@@ -8,6 +8,8 @@ import type { Entry } from "../../../src/books/index.ts";
 import {
   entryFact,
   type Facts,
+  firmAccounts,
+  firms,
   hourOf,
   plainLedger,
   type Settings,
@@ -42,8 +44,8 @@ export async function readBalances(reader: Application, names: Iterable<string>)
         for await (const { account, held } of books.balances(currency, { match: "guests:*:*" }))
           add("held of", account, held);
       })(),
-      ...["bank", "sales", ...wallets].map(async (account) =>
-        add("held of", account, (await books.balance(account, currency)).held),
+      ...["bank", "sales", ...wallets, ...firmAccounts].map(async (account) =>
+        add("held of", account, (await books.balance(account, currency, { exact: true })).held),
       ),
     ]);
   };
@@ -69,6 +71,11 @@ export async function readRecords(reader: Application, names: Iterable<string>):
     for (const wallet of wallets) {
       const settings = (await books.account(wallet)) as Settings;
       facts.set(`${name}: settings of ${wallet}`, settingsFact(wallet, settings));
+    }
+    for (const firm of firms) {
+      const { exact = [], ...settings } = (await books.account(firm))!;
+      const fact = `${settingsFact(firm, settings as Settings)}, exact ${exact}`;
+      facts.set(`${name}: settings of ${firm}`, fact);
     }
     for await (const entry of books.entries()) {
       if (!isExpiryKey(entry.key)) facts.set(`${name}: entry ${entry.key}`, factOf(entry));
