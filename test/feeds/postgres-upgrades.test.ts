@@ -140,3 +140,41 @@ nightlyTest(
     }
   },
 );
+
+nightlyTest(
+  "the views of the last release come to count bounces, and keep their grants, options and dependents",
+  async () => {
+    const { client, at } = await freshLedger();
+    const books = await openBooks(client);
+    await books.define(chart);
+    const args = (url = postgres.url()) => ["feed", at, `--to=${url}`, "--schema=last", "--once"];
+    await succeeds(command(args()));
+    const sql = await database(postgres, "last");
+    await sql(`drop view reversible_lines, entry_details;
+      ${readFileSync("test/feeds/views-0.6.0.sql", "utf8")}
+      create view mine as select key, state, amount from entry_details left join reversible_lines using (seq, key);
+      create role clerk login password '${password}'; grant usage on schema last to clerk;
+      grant select, insert, update on all tables in schema last to clerk`);
+    const back = (amount: string) =>
+      lines(amount).map((line) => ({ ...line, debit: line.credit, credit: line.debit }));
+    await books.post("order", { lines: lines("100.00") });
+    await books.post("refund", { reverses: "order" });
+    await books.post("bounce", { reverses: "refund" });
+    await books.post("other", { reverses: "order", lines: back("70.00") });
+
+    const asClerk = args(postgres.url().replace("feed:", "clerk:"));
+    await fails(command(asClerk), "once as the owner");
+    await succeeds(command(args()));
+    await succeeds(command(asClerk));
+    expect(await sql("select * from mine order by key")).toEqual([
+      ["bounce", "posted", "30.00"],
+      ["order", "partly_reversed", "30.00"],
+      ["other", "posted", "70.00"],
+      ["refund", "reversed", null],
+    ]);
+    expect(
+      await sql(`select reloptions, has_table_privilege('clerk', oid, 'select')
+        from pg_class where oid = 'entry_details'::regclass`),
+    ).toEqual([[["security_barrier=true"], true]]);
+  },
+);

@@ -107,7 +107,7 @@ export const bookViews = {
  * As books/reads/items-left.ts: a reversal takes from the lines with its memo if they have so much, and otherwise from all
  * lines between the same two accounts, in their order.
  */
-const reversibleLines = (schema: string): string => {
+const linesLeft = (schema: string): string => {
   const pair = "book, key, debit, credit, currency";
   const reversals = `
     select e.book, e.reverses as key, l.credit as debit, l.debit as credit, l.currency, l.memo, l.amount
@@ -130,6 +130,26 @@ const reversibleLines = (schema: string): string => {
   ) by_pair using (${pair}) left join (${remainders(schema)}) newest using (book, key)
   where state in ('posted', 'partly_reversed')
   window pair as (partition by ${pair})`;
+};
+
+/** To reverse a bounce also takes from every second entry that its `left` names, so their sums limit its lines. */
+const reversibleLines = (schema: string): string => {
+  const pair = "book, key, debit, credit, currency";
+  return `
+  select seq, book, key, line, debit, credit,
+    greatest(amount - amount, least(amount, most + amount - sum(amount) over (partition by ${pair} order by line))) as amount,
+    currency
+  from (${linesLeft(schema)}) own left join (
+    select book, bounce as key, debit, credit, currency, min(total) as most
+    from (
+      select book, record->>'key' as bounce, changed->>'key' as key
+      from ${schema}.records, jsonb_array_elements(record->'left') with ordinality chain(changed, place)
+      where type = 'entry' and place % 2 = 0
+    ) above join (
+      select ${pair}, sum(split_part(amounts->>(line - 1), ' ', 1)::numeric) as total
+      from ${schema}.lines join (${remainders(schema)}) newest using (book, key) group by ${pair}
+    ) totals using (book, key) group by book, bounce, debit, credit, currency
+  ) limits using (${pair})`;
 };
 
 /** Only a hold that would lower an account counts as held. */
@@ -164,3 +184,7 @@ export const optionalViews = {
   account_balances: accountBalances,
   list_entries: listEntries,
 };
+
+/** Before release 0.7.0, these had the same columns but ignored bounces. Today's definitions contain `bouncesMark`. */
+export const renewedViews = { entry_details: entryDetails, reversible_lines: reversibleLines };
+export const bouncesMark = "'left'";

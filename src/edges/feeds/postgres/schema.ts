@@ -3,9 +3,10 @@
  * No constraint may refuse what the ledger has accepted, because that would stop the feed for good.
  *
  * A stored schema may lack columns that can be null, and views. `upgradeStatements` adds them, and the version stays.
+ * It may also have views of an earlier release, which `renewStatements` replaces.
  */
 import { TransferFlags } from "../../../client/records.ts";
-import { bookViews } from "./book-views.ts";
+import { bookViews, renewedViews } from "./book-views.ts";
 
 export const schemaVersion = 1;
 
@@ -140,4 +141,20 @@ export function viewStatements(
   return Object.entries(views)
     .filter(([name]) => !relations.includes(name))
     .map(([name, query]) => `create view ${schema}.${name} as ${query(schema)}`);
+}
+
+/**
+ * Replaces views in place, so that their grants and the views that depend on them stay.
+ * @param outdated - By name, the options of each, such as `security_invoker=true`. PostgreSQL would reset them.
+ */
+export function renewStatements(
+  schema: string,
+  outdated: Readonly<Record<string, readonly string[] | null>>,
+): string[] {
+  return Object.entries(renewedViews)
+    .filter(([name]) => Object.hasOwn(outdated, name))
+    .map(([name, query]) => {
+      const options = outdated[name] ? `with (${outdated[name].join()})` : "";
+      return `create or replace view ${schema}.${name} ${options} as ${query(schema)}`;
+    });
 }

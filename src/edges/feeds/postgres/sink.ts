@@ -10,11 +10,12 @@ import { formatAddress } from "../../../wire/addresses.ts";
 import type { EventBatch, EventSink } from "../events.ts";
 import { reasonOf, type Session } from "../runner.ts";
 import { SinkAddresses } from "../sink-addresses.ts";
-import { optionalViews } from "./book-views.ts";
+import { bouncesMark, optionalViews, renewedViews } from "./book-views.ts";
 import { ClearTextRefusal, connect, UnmetDemand } from "./connect.ts";
 import { chunksOf } from "./rows.ts";
 import {
   createStatements,
+  renewStatements,
   schemaVersion,
   type Table,
   tableNames,
@@ -116,14 +117,18 @@ class PostgresSession implements Session<string, EventBatch> {
       has_schema: boolean;
       relations: string[];
       has_actions: boolean;
+      outdated: Record<string, string[] | null> | null;
     }>(
       `select current_setting('server_encoding') as encoding,
         to_regnamespace($1) is not null as has_schema,
         array(select relname::text from pg_class where relnamespace = to_regnamespace($1)) as relations,
-        exists (select from pg_attribute where attrelid = to_regclass($2) and attname = 'action') as has_actions`,
-      [schema, `${schema}.entries`],
+        exists (select from pg_attribute where attrelid = to_regclass($2) and attname = 'action') as has_actions,
+        (select jsonb_object_agg(relname, reloptions) from pg_class
+          where case when relnamespace = to_regnamespace($1) and relkind = 'v' and relname = any($3)
+            then strpos(pg_get_viewdef(oid), $4) = 0 end) as outdated`,
+      [schema, `${schema}.entries`, Object.keys(renewedViews), bouncesMark],
     );
-    const { encoding, has_schema, relations, has_actions } = rows[0]!;
+    const { encoding, has_schema, relations, has_actions, outdated } = rows[0]!;
     if (encoding !== "UTF8")
       throw new UserError(
         `the database's encoding ${encoding} cannot hold every text; create one with UTF8.`,
@@ -132,6 +137,7 @@ class PostgresSession implements Session<string, EventBatch> {
     const isNew = !relations.includes("feed");
     if (isNew) await client.query(createStatements(schema));
     await this.upgrade(upgradeStatements(schema, isNew || has_actions, relations));
+    await this.upgrade(renewStatements(schema, outdated ?? {}));
     await this.addIfAllowed(viewStatements(optionalViews, schema, relations));
     await this.readCursorAndCommit();
   }
