@@ -1,6 +1,7 @@
 /** Refunds add up: a bounce gives its amount back to the original, and a line that names an item cannot exceed it. */
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type Entry, type NewEntry, openBooks } from "../../src/books/index.ts";
+import { createClient } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { bookLimits } from "../../src/protocol/books/format.ts";
@@ -8,9 +9,10 @@ import { exportAny } from "../../src/tools/copy/export/export-any.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { closeAll, emptyLedger, newPath } from "../export/ledgers.ts";
-import { lastRelease, releasedLibrary } from "../releases/modules.ts";
+import { type Library, lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { openAt } from "../restore/old-ledgers.ts";
 import { fresh, undo } from "../restore/undo-entries.ts";
+import { cleanUp, ServerProcess } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { all, chart, codeOf, fees, line, openShop } from "./shop.ts";
 
@@ -82,12 +84,18 @@ test("a full refund after a bounce is whole, and each moment shows what was left
 
 test("a bounce cannot be reversed once its amount was refunded in another way", async () => {
   const { books } = await openShop();
-  await postAll(books, {
-    order: { lines: [sell(100)] },
-    refund: refund(60),
-    bounce: { reverses: "refund" },
-    other: refund(70),
-  });
+  await postAll(books, { order: { lines: [sell(100)] }, refund: refund(60) });
+  const { recorded: knownAt } = await books.post("bounce", { reverses: "refund" });
+  await books.post("other", refund(70));
+  const listed = async (filter = {}) =>
+    textOf((await all(books.entries(filter))).find(({ key }) => key === "bounce")!);
+  const retried = await books.post("bounce", { reverses: "refund" });
+  expect([await shown(books, "bounce"), await listed(), textOf(retried)]).toEqual(
+    Array(3).fill("posted, 30"),
+  );
+  expect([await shown(books, "bounce", knownAt), await listed({ knownAt })]).toEqual(
+    Array(2).fill("posted, 60"),
+  );
   await expect(books.post("again", { reverses: "bounce" })).rejects.toMatchObject({
     code: "exceeds_original",
     message: expect.stringMatching(/"bounce" takes 60.00 USD again .* only 30.00 USD/),
@@ -105,6 +113,7 @@ test("an item is refunded once, again after its bounce, and never at the cost of
   await postAll(books, { bounce: { reverses: "chair" }, again: refund(80, "Chair") });
   expect(await codeOf(books.post("twice", { reverses: "bounce" }))).toBe("exceeds_original");
   expect(await shown(books, "order")).toBe("partly_reversed, Chair 0, Table 200");
+  expect(await shown(books, "bounce")).toBe("posted, 0");
   const twoLines = { reverses: "order", lines: [back(100, "Table"), back(101, "Table")] };
   await expect(books.post("table", twoLines)).rejects.toMatchObject({ line: 1 });
   await books.post("table", refund(200, "Table"));
@@ -194,7 +203,13 @@ test(
         const lines = [(isSale ? back : sell)(amount, memo)];
         const entry = namesAll || random.chance(0.6) ? { reverses: key, lines } : { reverses: key };
         const own = `${round}-${step}`;
-        if ((await codeOf(books.post(own, entry))) !== "ok") continue;
+        const { reversible = [] } = (await books.entry(key))!;
+        const offered = reversible.filter((line) => line.memo === memo);
+        const code = await codeOf(books.post(own, entry));
+        // Exactly what `reversible` shows can be reversed, at any depth.
+        if (namesAll)
+          expect(code === "ok", own).toBe(amount <= figureOf(offered[0]?.amount ?? "0"));
+        if (code !== "ok") continue;
         family.push({ key: own, isSale: !isSale, item: memo });
         if (namesAll) has.set(memo, has.get(memo)! + (isSale ? -amount : amount));
         const left = ((await books.entry(order.key))!.reversible ?? [sell(0), sell(0)]).map(
@@ -332,11 +347,22 @@ test.each([
 });
 
 test("the library of the last release is bound too, and shows the same amounts", async () => {
-  const { ledger, books } = await openShop();
-  const old = await releasedLibrary(lastRelease).openBooks(ledger);
+  const path = fresh();
+  await (await openShop(path)).ledger.close();
+  const { port } = await ServerProcess.start(path);
+  onTestFinished(cleanUp);
+  const connect = (library: Library): Promise<Books> => {
+    const client = library.createClient({ cluster_id: 0n, replica_addresses: [port] });
+    onTestFinished(() => client.destroy());
+    return library.openBooks(client);
+  };
+  const old = await connect(releasedLibrary(lastRelease));
+  const books = await connect({ createClient, openBooks });
+  // That library does not lower a bounce to what the original allows.
+  const isBounce = ({ key }: Entry) => ["2", "4", "6"].includes(key);
   const amountsOf = async (each: Books) =>
     (await all(each.entries())).map((entry) => [
-      textOf(entry).replace(/Chair |Table /g, ""),
+      isBounce(entry) ? entry.state : textOf(entry).replace(/Chair |Table /g, ""),
       entry.followers,
       entry.lines.map(({ amount }) => amount),
     ]);

@@ -1,8 +1,15 @@
 /** Reads single entries, and gives all entries their true state. */
 import { type Content, checkReply } from "../../protocol/books/content.ts";
-import { finalLines, leftBy, readEntry, skipRecord } from "../../protocol/books/decode.ts";
+import {
+  finalLines,
+  leftBy,
+  nettingEntries,
+  readEntry,
+  skipRecord,
+} from "../../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../../protocol/books/entry.ts";
 import { EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
+import { limitByChain } from "../../protocol/books/reversible.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import { isBare, isUndone } from "../../protocol/books/undone.ts";
 import type { Entry } from "../../protocol/books/values.ts";
@@ -42,9 +49,10 @@ const readsAtOnce = 256;
 export async function* entriesOf(
   channel: ReadChannel,
   keys: readonly string[],
+  knownAt = 0n,
 ): AsyncGenerator<Entry> {
   for (let at = 0; at < keys.length; at += readsAtOnce) {
-    const found = keys.slice(at, at + readsAtOnce).map((key) => findEntry(channel, key));
+    const found = keys.slice(at, at + readsAtOnce).map((key) => findEntry(channel, key, knownAt));
     for (const entry of await Promise.all(found)) {
       checkReply(entry !== undefined);
       yield entry!;
@@ -138,10 +146,11 @@ export async function correctStates(
   await Promise.all(entries.filter(isOpen).map(correct));
 }
 
-/** `correctStates`, and then the right items in `reversible` and `remaining`. */
+/** `correctStates`, then the right items in `reversible` and `remaining`, and then what the original allows a bounce. */
 export async function completeEntries(
   channel: ReadChannel,
   entries: readonly Entry[],
+  knownAt = 0n,
 ): Promise<void> {
   await correctStates(channel, entries);
   const unsure: ItemsLeft[] = [];
@@ -159,4 +168,13 @@ export async function completeEntries(
   for await (const follower of entriesOf(channel, [...targets.keys()]))
     targets.get(follower.key)!.count(follower);
   for (const items of unsure) items.show();
+  const chainOf = (entry: Entry) => (entry.reversible && nettingEntries.get(entry)) ?? [];
+  const bounces = entries.filter((entry) => chainOf(entry).length > 1);
+  const above = new Map<string, Entry>();
+  for await (const entry of entriesOf(channel, [...new Set(bounces.flatMap(chainOf))], knownAt))
+    above.set(entry.key, entry);
+  for (const bounce of bounces) {
+    const chain = chainOf(bounce).map((key) => above.get(key)!);
+    limitByChain(bounce.reversible!, chain, channel.chart!);
+  }
 }

@@ -42,7 +42,7 @@ export interface Source<T> {
   /** The moment of the first page, if the source has read something already. */
   readonly knownAt?: bigint | undefined;
   /** Completes the items of a page. */
-  finish?(items: T[]): Promise<void>;
+  finish?(items: T[], knownAt: bigint): Promise<void>;
   /** After the items that were read. */
   balance?: bigint;
 }
@@ -83,7 +83,7 @@ export async function readPage<T>(
       items.push(...page.items);
       position = page.next;
     } while (page.more && items.length < limit);
-    await source.finish?.(items);
+    await source.finish?.(items, page.next.knownAt);
     if (!page.more) return { items };
     return { items, next: cursorText({ ...page.next, balance: source.balance ?? 0n }, origin) };
   });
@@ -147,7 +147,7 @@ export async function entrySource(
   const query = { kind: ItemKind.listEntries, ...periodOf(filter), text, tags, flags };
   return {
     query: isNewestFirst(filter) ? backwards(query) : query,
-    finish: (entries) => completeEntries(channel, entries),
+    finish: (entries, knownAt) => completeEntries(channel, entries, knownAt),
     read(reader, chart, moment) {
       const entry = endIfDue(readEntry(reader, chart), moment);
       const named =

@@ -25,7 +25,7 @@ interface Search<Item, T> {
   /** For each item of a reply with that moment: the result, or null if it does not match. */
   select(items: Item[], moment: bigint): (T | null)[] | Promise<(T | null)[]>;
   /** Completes the results of a page. */
-  finish?: ((results: T[]) => Promise<void>) | undefined;
+  finish?: ((results: T[], knownAt: bigint) => Promise<void>) | undefined;
 }
 
 export function scanOf<Item, T, Given>(
@@ -112,7 +112,7 @@ async function scanPage<Item, T>(
     words += part.words;
     position = next;
     if (more && items.length < limit && requests < pageRequests && words < pageWords) continue;
-    await finish?.(items);
+    await finish?.(items, next.knownAt);
     if (!more) return { items, scanned };
     const page = { items, scanned, next: cursorText({ ...next, balance: 0n }, origin) };
     // Lists of accounts have no days.

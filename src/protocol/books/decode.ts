@@ -267,8 +267,8 @@ function recordedAt(memory: Words, at: number): Recorded {
 
 /** The lists in `reversible` that the ledger has worked out. For any other, only the last reversal knows: see `leftBy`. */
 export const finalLines = new WeakSet<readonly Line[]>();
-/** The reversals that have remainders (remainders.ts). */
-export const nettingEntries = new WeakSet<Entry>();
+/** The reversals that have remainders (remainders.ts), with the keys of the entries that they have changed. */
+export const nettingEntries = new WeakMap<Entry, readonly string[]>();
 
 /** Reads an entry's record and its followers. */
 export function readEntry(reader: WordReader, chart: Currencies): Entry {
@@ -281,7 +281,12 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
     namesOf(view.moves),
     chart,
   );
-  if (memory.words[at + head.detail]! >>> remaindersShift > 0) nettingEntries.add(entry);
+  if (memory.words[at + head.detail]! >>> remaindersShift > 0) {
+    const keys = remaindersAt(memory.words, at, view.moves.end).map((from) =>
+      ownerKeyAt(memory, from),
+    );
+    nettingEntries.set(entry, keys);
+  }
   for (let outcome = reader.word(leftMark); outcome !== 0; outcome = reader.word(leftMark)) {
     if (outcome === leftMark) {
       const { lines, remaining, reversible } = entry;
@@ -323,11 +328,10 @@ export function leftBy(reader: WordReader, lines: number): bigint[] {
 }
 
 export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, "replayed"> {
+  // No copy, which `nettingEntries` would not know.
   const entry = readEntry(reader, chart);
-  return {
-    ...entry,
-    balances: balancesOf(reader, entry.recorded, namesOf(view.moves), chart),
-  };
+  const balances = balancesOf(reader, entry.recorded, namesOf(view.moves), chart);
+  return Object.assign(entry, { balances });
 }
 
 /** With its place in a list, which a copy of the record would not have. */

@@ -1,5 +1,6 @@
 /** What reversals or parts have left of each line, by the memos of their lines (docs/guide/entries.md, "Refunds"). */
 import { type Booked, heldBy, type Resolved } from "./book.ts";
+import { namedLines, pairOf, Sums, turned } from "./refunds.ts";
 import { type Line, lineMemosOf } from "./wire.ts";
 
 const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
@@ -29,7 +30,6 @@ export function itemsLeft(target: Booked, followers: readonly Resolved[]) {
       adds: follower.entry.action === "increase",
     })),
   );
-  const pairOf = ({ debit, credit }: Line): string => `${debit}\n${credit}`;
   for (const pair of new Set(followers.length === 0 ? [] : lines.map(pairOf))) {
     const own = lines.filter((line) => pairOf(line) === pair);
     const ledgers = byLedger.filter((line) => pairOf(line) === pair);
@@ -63,4 +63,37 @@ export function itemsLeft(target: Booked, followers: readonly Resolved[]) {
       for (const [at, line] of own.entries()) line.amount = ledgers[at]!.amount;
   }
   return lines;
+}
+
+/** What is left of a bounce, but no more than each entry has that its reversal would take from again. */
+export function allowedAbove<T extends Line & { isUnknown?: boolean | undefined }>(
+  booked: Booked,
+  left: readonly T[],
+  moment: bigint,
+): T[] {
+  const taken = new Sums();
+  return left.map((line, at) => {
+    let memo = line.isUnknown ? "" : namedLines(booked)[at]!.memo;
+    const limits = new Map<string, bigint>();
+    for (const [depth, { owner }] of (booked.remainders ?? []).entries()) {
+      const pair = pairOf(depth % 2 === 0 ? turned(line) : line);
+      const rest = owner.rests.findLast(({ since }) => since <= moment)!;
+      const own = namedLines(owner)
+        .map((one, at) => ({ ...one, amount: rest.left[at]!, isUnknown: rest.unknown[at] }))
+        .filter((one) => pairOf(one) === pair);
+      const item = own.filter((one) => memo !== "" && one.memo === memo);
+      if (depth % 2 === 1) {
+        limits.set(`${depth} ${pair}`, total(own));
+        if (item.length > 0 && !own.some((one) => one.isUnknown && one.memo !== ""))
+          limits.set(`${depth} ${pair}\n${memo}`, total(item));
+      }
+      memo = own.every((one) => one.memo === own[0]!.memo)
+        ? (own[0]?.memo ?? "")
+        : (item[0]?.memo ?? "");
+    }
+    let { amount } = line;
+    for (const [key, most] of limits) amount = least(amount, most - taken.of(key));
+    for (const key of limits.keys()) taken.add(key, amount);
+    return { ...line, amount };
+  });
 }

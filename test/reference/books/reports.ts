@@ -10,7 +10,7 @@ import {
   sum,
 } from "./book.ts";
 import type { Rule } from "./chart.ts";
-import { itemsLeft } from "./items.ts";
+import { allowedAbove, itemsLeft } from "./items.ts";
 import { outcomeOfRest } from "./refunds.ts";
 import { deadlineOf } from "./rules.ts";
 import {
@@ -324,10 +324,12 @@ export class Reports {
       isUnknown: rest.unknown[at],
     }));
     const left = (changes: readonly Resolved[]) =>
-      (byRest ?? itemsLeft(booked, changes)).map((line, at) => ({
-        ...shown(line, at),
-        ...(line.isUnknown && { memo: undefined }),
-      }));
+      allowedAbove(booked, byRest ?? itemsLeft(booked, changes), this.view.moment).map(
+        (line, at) => ({
+          ...shown(line, at),
+          ...(line.isUnknown && { memo: undefined }),
+        }),
+      );
     return {
       key: entry.key,
       date: dayText(day),
