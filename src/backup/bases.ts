@@ -31,6 +31,8 @@ export interface Base extends Moment {
   readonly state: Memory;
   /** See `FormatOptions.levelMax`. */
   readonly levelMax: number;
+  /** See `levelMaxAskedBit`. */
+  readonly levelMaxAsked?: boolean | undefined;
   readonly packs: readonly PackUse[];
 }
 
@@ -53,6 +55,7 @@ export async function storeBase(
   const content = {
     identity,
     levelMax: base.levelMax,
+    levelMaxAsked: base.levelMaxAsked || undefined,
     state: hexOf(base.state.bytes),
     packs: base.packs.map(({ digest, blocks, used }) => ({ digest, blocks, used: hexOf(used) })),
   };
@@ -106,7 +109,8 @@ function parseBase(fields: Record<string, unknown>, format: FormatOptions): Base
   state.bytes.set(bytes);
   const uses = packs.map(checkPackUse);
   if (stateFault(state, format) !== null || !uses.every((use) => use !== null)) return null;
-  return { ...momentOf(state.words), state, levelMax, packs: uses };
+  const levelMaxAsked = fields["levelMaxAsked"] === true || undefined;
+  return { ...momentOf(state.words), state, levelMax, levelMaxAsked, packs: uses };
 }
 
 function checkPackUse(value: unknown): PackUse | null {

@@ -47,7 +47,8 @@ export async function copyBase(options: CopyBaseOptions): Promise<Base> {
   return withRemoteCheckpoint(catalog, from.link, async (remote) => {
     const { state } = remote;
     const packs = await new BlockCopy(options, remote, known).run(state);
-    return { ...momentOf(state.words), state, levelMax: from.levelMax, packs };
+    const { levelMax, levelMaxAsked } = from;
+    return { ...momentOf(state.words), state, levelMax, levelMaxAsked, packs };
   });
 }
 

@@ -99,8 +99,8 @@ export function withReplay<T>(
 /** The file that holds the plan's base. The replay may enlarge it. */
 export function baseFileOf({ catalog, base }: Plan): { layout: DataFileLayout; sizeBytes: number } {
   const format = formatOf(catalog.identity);
-  // The base of a single server does not say whether its value was asked for (`readLevelMax`).
-  const levelMax = format.replicaCount > 1 ? base.levelMax : 0;
+  // As in `readLevelMax`, the value of a single server counts only if it was asked for.
+  const levelMax = format.replicaCount > 1 || base.levelMaxAsked ? base.levelMax : 0;
   const layout = new DataFileLayout({ ...format, levelMax });
   return { layout, sizeBytes: layout.gridAt + base.addressMax * blockSize };
 }

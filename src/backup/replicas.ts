@@ -17,6 +17,7 @@ import { historyText, readHistory } from "../wal/history.ts";
 import {
   type BackupQuestion,
   backupHeader,
+  levelMaxAskedBit,
   Outcome,
   stateBody,
   Topic,
@@ -51,6 +52,8 @@ interface ReplicaState {
   readonly commitChecksum: Uint32Array;
   readonly checkpointOp: number;
   readonly levelMax: number;
+  /** See `levelMaxAskedBit`. */
+  readonly levelMaxAsked?: boolean;
   /** The ledger's format level. */
   readonly level: number;
   /** From a primary. */
@@ -212,7 +215,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
   const commit = u64ReadNumber(words, at.commit);
   const checkpointOp = u64ReadNumber(words, at.checkpointOp);
   const time = readU64(words, at.time);
-  const levelMax = words[at.levelMax]!;
+  const levelMax = words[at.levelMax]! & ~levelMaxAskedBit;
   const inRange = [op, commit, checkpointOp].every(Number.isSafeInteger) && time < 2n ** 63n;
   if (identity === null || !inRange) return null;
   return {
@@ -224,6 +227,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
     commitChecksum: words.slice(at.commitChecksum, at.commitChecksum + 4),
     checkpointOp,
     levelMax: formatLevel(levelMax) === null ? 0 : levelMax,
+    ...(levelMax !== words[at.levelMax] && { levelMaxAsked: true }),
     level: words[at.level]!,
     claim: time === 0n ? null : { op, time },
   };

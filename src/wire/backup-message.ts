@@ -74,6 +74,9 @@ export type Outcome = (typeof Outcome)[keyof typeof Outcome];
 export const blocksAt = sectorSize;
 export const blocksPerAnswer = Math.floor((messageSizeMax - blocksAt) / blockSize);
 
+/** A single server sets this in a `levelMax` that was asked for. Without it, the value is just the level of its release. */
+export const levelMaxAskedBit = 2 ** 30;
+
 export const stateBody = defineLayout(
   "backup state",
   96,
@@ -91,7 +94,7 @@ export const stateBody = defineLayout(
     ["checkpointInterval", 4],
     ["barOps", 4],
     ["clientsMax", 4],
-    /** See `FormatOptions.levelMax`. */
+    /** See `FormatOptions.levelMax`, and `levelMaxAskedBit`. */
     ["levelMax", 4],
     /** Of the prepare of op `commit`. */
     ["commitChecksum", 16],

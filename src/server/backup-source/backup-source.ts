@@ -24,6 +24,7 @@ import {
   beginBackupAnswer,
   blocksAt,
   lastRowsWords,
+  levelMaxAskedBit,
   Outcome,
   stateBody,
   Topic,
@@ -276,7 +277,8 @@ export class BackupSource {
     words[at.checkpointInterval] = format.checkpointInterval;
     words[at.barOps] = format.barOps;
     words[at.clientsMax] = format.clientsMax;
-    words[at.levelMax] = superblock.levelMax;
+    const isHeldAlone = format.replicaCount === 1 && superblock.levelMax !== 0;
+    words[at.levelMax] = superblock.levelMax | (isHeldAlone ? levelMaxAskedBit : 0);
     words.set(replica.executedChecksum, at.commitChecksum);
     words.set(superblock.fileId, at.fileId);
     words[at.level] = replica.levels.level;
