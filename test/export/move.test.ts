@@ -253,7 +253,15 @@ test("a TigerBeetle gets an inexact import, and can be exported and moved", asyn
   const { accounts, transfers } = await checked(original);
   const port = await likeTigerBeetle();
   const paths = [accounts, transfers].map(({ file }) => file.table.path);
-  const command = ["import", `--addresses=${port}`, ...paths];
+  const plain = ["import", `--addresses=${port}`, ...paths];
+  for (const more of [[], ["--dry-run"], ["--edited"]]) {
+    expect(await pacioliHere([...plain, ...more])).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(/never expire, .* add --drop-timeouts .* Nothing was imported/),
+    });
+  }
+  // This also shows that the cluster is still empty.
+  const command = [...plain, "--drop-timeouts"];
   expect(await pacioliHere([...command, "--dry-run"])).toMatchObject({
     status: 0,
     stderr: expect.stringMatching(/would get the flag 'imported'.*holds never expire/s),

@@ -30,6 +30,7 @@ export const importCommand = defineCommand({
     edited: flag(
       "Accept files that were changed or come from elsewhere. Missing rows may then go unnoticed",
     ),
+    "drop-timeouts": flag("Accept that open holds never expire after an import that is not exact"),
     "skip-unknown-columns": flag("Leave out columns that are no fields, such as names"),
     encoding: encodingOption,
     zone: zoneOption,
