@@ -10,6 +10,15 @@ import { defaultHost } from "../wire/addresses.ts";
 import type { Engine, EngineEvents, EngineOptions } from "./engine.ts";
 import { LocalBus } from "./local-bus.ts";
 
+/** The warnings that a library passes on. Damage may have cost the newest write, or be the start of a disk's failure. */
+const needsAttention: readonly (LogCode | undefined)[] = [
+  "addon_missing",
+  "flush_weak",
+  "journal_damaged",
+  "scrub_damage",
+  "superblock_damaged",
+];
+
 /** @throws {DataFileError} The file cannot be opened. */
 export function openFileEngine(
   path: string,
@@ -54,8 +63,7 @@ export function openFileEngine(
       {
         // A library logs nothing except problems that need an operator's attention.
         onLog: (level: LogLevel, text: string, code?: LogCode) => {
-          if (level === "error" || code === "addon_missing" || code === "flush_weak")
-            events.onWarning(text);
+          if (level === "error" || needsAttention.includes(code)) events.onWarning(text);
           else if (code === "level_held" && !options.isVisit) events.onWarning(text);
         },
         onMoved: () => {},
