@@ -4,8 +4,10 @@
  * Invariants:
  * - The file is closed when `withFile` settles, and it rejects if the ledger has failed at any time.
  * - An existing file is raised only as far as serving it requires, so an application of the release before can open it.
+ *   A command says so if it raises the file, or may write below the latest level.
  */
 import { existsSync } from "node:fs";
+import { levelLatest, levelServed, servedLevelFaults } from "../core/format-level.ts";
 import { RequestError } from "../core/request-error.ts";
 import type { Ledger } from "../embedded/ledger.ts";
 import { clientTlsOptions } from "./client-tls-options.ts";
@@ -35,21 +37,47 @@ interface FileUse {
   readonly timeoutMs?: number;
 }
 
+interface LedgerUse extends FileUse {
+  /**
+   * A command that `looks` gets a copy of a file that would need a raise. One that takes a `snapshot` cannot, because each
+   * copy would expire overdue holds at another time, and the files of one snapshot would then disagree.
+   */
+  readonly purpose: "looks" | "snapshot" | "writes";
+  /** Gets a sentence about the file's format level. */
+  readonly note: (text: string, code?: "level_held") => void;
+}
+
 /** @param use - Its `failed` resolves when the ledger cannot continue. */
 export async function withFile<Result>(
   file: string,
-  fileUse: FileUse,
+  fileUse: LedgerUse,
   use: (ledger: Ledger, failed: Promise<void>) => Promise<Result>,
 ): Promise<Result> {
   // A command that connects to a cluster must not load the engine.
   const { openLedger } = await import("../embedded/ledger.ts");
-  const { timeoutMs } = fileUse;
-  return withOpened(
-    file,
-    fileUse,
-    (path, onFailure) => openLedger(path, { onFailure, timeoutMs }, true),
-    use,
-  );
+  const { levelOfFile, withCopy } = await import("./older-file.ts");
+  const { timeoutMs, purpose, note } = fileUse;
+  const open = (path: string, onFailure: (error: Error) => void): Promise<Ledger> =>
+    openLedger(path, { onFailure, timeoutMs }, true);
+  const [path, served, latest] = [userPath(file), levelServed.number, levelLatest.number];
+  const level = levelOfFile(path) ?? latest;
+  if (level < served && purpose === "looks")
+    return withCopy(path, (copy) => withOpened(copy, fileUse, open, use));
+  return withOpened(file, fileUse, open, (ledger, failed) => {
+    if (level < served) {
+      note(
+        `raised '${path}' from format level ${level} to ${served}, so releases before 0.6.0 can no longer open it.`,
+      );
+    }
+    if (level < latest && purpose === "writes") {
+      note(
+        `'${path}' stays at format level ${served}, where ${servedLevelFaults}; once Pacioli 0.6.0 need not open it, ` +
+          `raise it by serving it once with 'pacioli start --level-max=${latest} --addresses=3001'.`,
+        "level_held",
+      );
+    }
+    return use(ledger, failed);
+  });
 }
 
 /** As `withFile`, for a command that opens the file in its own way. */

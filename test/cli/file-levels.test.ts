@@ -1,5 +1,7 @@
 /** How far the commands raise a data file, and which levels they can hold it at. */
-import { existsSync, writeFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { levelLatest, levelServed } from "../../src/core/format-level.ts";
@@ -40,9 +42,16 @@ async function quietly(...args: string[]): Promise<void> {
   expect([stderr, ...warn.mock.calls].join()).not.toContain("level");
 }
 
-const visits: Record<string, (path: string) => Promise<void>> = {
-  books: (path) => quietly("books", "balance", ada, `--file=${path}`),
-  export: (path) => quietly("export", `--file=${path}`, `${fresh()}.csv`),
+async function told(...args: string[]): Promise<string> {
+  const { status, stderr } = await pacioliHere(args);
+  expect(status, stderr).toBe(0);
+  return stderr;
+}
+
+/** Each returns what the command has said about the file. */
+const visits: Record<string, (path: string) => Promise<string>> = {
+  books: (path) => told("books", "update", ada, "--title=Ada", `--file=${path}`),
+  export: (path) => told("export", `--file=${path}`, `${fresh()}.csv`),
   async gateway(path) {
     const { output, stop } = await serveHttp([
       "gateway",
@@ -51,20 +60,82 @@ const visits: Record<string, (path: string) => Promise<void>> = {
       `--file=${path}`,
     ]);
     expect(await stop()).toBe(0);
-    expect(output.stderr).not.toContain("format level");
+    return output.stderr;
   },
 };
 
-test.each(Object.keys(visits))("%s --file raises a file no further than 8", async (command) => {
+test.each(Object.keys(visits))("%s --file raises a file to 8, and says so", async (command) => {
   const path = await fileAt(7);
-  for (const _ of ["below", "at"]) {
-    await visits[command]!(path);
+  for (const isBelow of [true, false]) {
+    const said = await visits[command]!(path);
+    expect(said.includes("from format level 7 to 8"), said).toBe(isBelow);
+    const namesStep = /stays at format level 8, where freezes .*start --level-max=9/.test(said);
+    expect(namesStep, said).toBe(command !== "export");
     await expectLevel(path, levelServed.number);
   }
   // This is the library of the last release.
   const books = await libraryAt(7).openBooks(path);
   onTestFinished(() => books.close());
   expect(await books.post("top-up", topUp)).toMatchObject({ replayed: true });
+});
+
+test("a dry run or a read of books leaves every byte of an older file, and no copy", async () => {
+  const [path, json] = [await fileAt(7), fresh()];
+  writeFileSync(json, JSON.stringify(chart));
+  const state = () => [hash("sha1", readFileSync(path)), readdirSync(dirname(path))];
+  const before = state();
+  await quietly("books", "define", json, "--dry-run", `--file=${path}`);
+  expect(await pacioliHere(["books", "balance", ada, `--file=${path}`])).toMatchObject({
+    stdout: expect.stringContaining("100.00"),
+    stderr: "",
+  });
+  const refused = await pacioliHere(["books", "reverse", "none", "--dry-run", `--file=${path}`]);
+  expect(refused.status).toBe(1);
+  expect(state()).toEqual(before);
+});
+
+test("a read of books refuses an older file that is in use", async () => {
+  const { path } = await openAt(7, { chart });
+  expect(await pacioliHere(["books", "balances", `--file=${path}`])).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/in use|is open/),
+  });
+});
+
+test.each([8, 9])(
+  "books update says whether a freeze covers its branch at level %i",
+  async (level) => {
+    const accounts = { "firms:*": { type: "asset" }, bank: { type: "asset" } } as const;
+    const { ledger, path } = await openAt(level, { chart: { ...chart, accounts } });
+    await ledger.close();
+    const update = async (...args: string[]): Promise<string> =>
+      (await pacioliHere(["books", "update", ...args, "--frozen=on", `--file=${path}`])).stdout;
+    expect(await update("firms:a")).toMatch(
+      level === 8
+        ? /updated firms:a alone: at format level 8, frozen cannot cover .* --level-max=9/
+        : /updated firms:a\n$/,
+    );
+    const { missBelow } = JSON.parse(await update("firms:b", "--json", "--dry-run"));
+    expect(missBelow).toEqual(level === 8 ? ["frozen"] : undefined);
+    expect(await update("firms:c", "--exact")).toMatch(/updated firms:c\n$/);
+    expect(await update("bank")).toMatch(/updated bank\n$/);
+  },
+);
+
+test("a restored file is held at level 8 only if that was asked for", async () => {
+  const [asked, unasked] = [await fileAt(levelServed.number), fresh()];
+  await (await libraryAt(7).openBooks(unasked, { chart })).close();
+  const restoredLevel = async (path: string, library: ReturnType<typeof libraryAt>) => {
+    const backup = fresh();
+    const ledger = await library.openLedger(path, { levelMax: levelServed.number });
+    await ledger.backup(backup).finally(ledger.close);
+    const restored = (await restore([backup])).files[0]!;
+    await (await libraryAt(levelLatest.number).openLedger(restored)).close();
+    return (await inspect(restored)).superblock.fileVersion;
+  };
+  expect(await restoredLevel(asked, libraryAt(8))).toBe(levelServed.number);
+  expect(await restoredLevel(unasked, libraryAt(8))).toBe(levelLatest.number);
+  expect(await restoredLevel(unasked, libraryAt(7))).toBe(levelLatest.number);
 });
 
 test("a command creates a file at the latest level", async () => {

@@ -7,7 +7,9 @@ import { mergedOwnLimit, mergedSharedLimit } from "../../books/charts/merge-limi
 import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import { updateWith } from "../../books/writes/change.ts";
+import { formatLevel, levelLatest } from "../../core/format-level.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
+import { binds, branchFields } from "../../protocol/books/branch-settings.ts";
 import { limitPattern } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";
 import { type BookRun, dayOption, tagsOf } from "./option-values.ts";
@@ -48,11 +50,14 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
   // Undefined for a group that is neither shared nor `frozen`. It can still have `frozenBelow`.
   let before: NamedAccount | undefined;
   let after: NamedAccount | undefined;
+  let hasBelow = false;
+  const channel = channelOf(books);
   await updateWith(
-    channelOf(books),
+    channel,
     account,
     (name, own, rules) => {
       settings = settingsOf({ ...run, chart: rules.chart }, own);
+      hasBelow = rules.hasBelow(name);
       before = namedAccount(name, own, rules) ?? undefined;
       const shared = { ...own.shared, ...settings.shared };
       after =
@@ -63,7 +68,13 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
     },
     dryRun,
   );
-  if (values.json) return terminal.out(`${jsonLine({ account, before, settings, dryRun })}\n`);
+  const level = formatLevel(channel.send.levelSeen?.() ?? 0);
+  const isNarrow = level?.coversBranches === false && !values.exact && hasBelow;
+  const missed = isNarrow ? branchFields.filter((field) => binds(settings, field)) : [];
+  if (values.json) {
+    const missBelow = missed.length > 0 ? missed : undefined;
+    return terminal.out(`${jsonLine({ account, before, settings, missBelow, dryRun })}\n`);
+  }
   for (const side of Object.keys(settings.shared ?? {}) as ("min" | "max")[]) {
     const [from, to] = [before, after].map(
       (each) => JSON.stringify(each?.shared?.[side]) ?? "none",
@@ -76,7 +87,12 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
     const to = settings[field] === null ? unset : JSON.stringify((after ?? settings)[field]);
     terminal.out(`${oneLine(`${field}: ${from}${to}`)}\n`);
   }
-  terminal.out(`${dryRun ? "would update" : "updated"} ${oneLine(account)}\n`);
+  const alone =
+    missed.length === 0
+      ? ""
+      : ` alone: at format level ${level?.number}, ${missed.join(" and ")} cannot cover the accounts below it; ` +
+        `start the ledger with --level-max=${levelLatest.number}, and repeat the command`;
+  terminal.out(`${dryRun ? "would update" : "updated"} ${oneLine(account)}${alone}\n`);
 }
 
 /** @param own - The account's settings so far, without the limits of the chart. */

@@ -22,9 +22,11 @@ export async function runBooks(
 ): Promise<void> {
   if (action === "define") {
     const chart = await readChart(userPath(argument!), values.encoding);
-    return withBooks(action, values, (books) => defineChart(books, chart, values, terminal));
+    return withBooks(action, values, terminal, (books) =>
+      defineChart(books, chart, values, terminal),
+    );
   }
-  return withBooks(action, values, async (books) => {
+  return withBooks(action, values, terminal, async (books) => {
     if (action === "import") return importBooks(books, argument!, values, terminal);
     const chart = await books.chart();
     if (chart === undefined) {

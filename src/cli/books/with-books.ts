@@ -3,6 +3,9 @@ import { existsSync } from "node:fs";
 import { openBook } from "../../books/book.ts";
 import { type Books, Refused } from "../../books/index.ts";
 import { openLedger } from "../../embedded/open-ledger.ts";
+import { volatileText } from "../../embedded/volatile-file.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { visible } from "../../formats/terminal/visible.ts";
 import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
 import { userPath } from "../paths.ts";
@@ -16,6 +19,7 @@ export const forCommand = (message: string): string =>
 export async function withBooks(
   action: Action,
   values: BooksValues,
+  terminal: Terminal,
   use: (books: Books) => Promise<void>,
 ): Promise<void> {
   const writes = canWrite(action) && !values["dry-run"];
@@ -37,5 +41,9 @@ export async function withBooks(
   }
   const ifMissing =
     action === "define" ? null : "check --file, or create it with 'pacioli books define'";
-  return withFile(values.file, { ifMissing, consequence }, over);
+  const volatile = writes ? volatileText(userPath(values.file)) : null;
+  if (volatile !== null) throw new CommandError(`${volatile}.`);
+  const note = (text: string): void => terminal.error(`pacioli: ${visible(text)}\n`);
+  const purpose = writes ? "writes" : "looks";
+  return withFile(values.file, { ifMissing, consequence, purpose, note }, over);
 }

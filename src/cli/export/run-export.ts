@@ -29,7 +29,7 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   const { what, path, format } = run;
   refuseExisting(path);
   const progress = new Progress(terminal);
-  const { rows, until, hasBookRows } = await exportFrom(run, progress).finally(() =>
+  const { rows, until, hasBookRows } = await exportFrom(run, progress, terminal).finally(() =>
     progress.clear(),
   );
   const time = formatTimestamp(until);
@@ -46,7 +46,7 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   return 0;
 }
 
-async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
+async function exportFrom(run: Run, progress: Progress, terminal: Terminal): Promise<Exported> {
   if (run.from !== undefined) {
     const { exportBackup } = await import("./from-backup.ts");
     return exportBackup(run.from, run["backup-id"], run, progress);
@@ -62,7 +62,12 @@ async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
     return exportAny(client, { ...run, progress });
   };
   const consequence = "No file was written.";
+  const note = (text: string): void => terminal.error(`pacioli: ${visible(text)}\n`);
   return run.file === undefined
     ? withCluster(run.addresses, { ...run, onlyReads: true }, consequence, exportLive)
-    : withFile(run.file, { ifMissing: "check --file", consequence }, exportLive);
+    : withFile(
+        run.file,
+        { ifMissing: "check --file", consequence, purpose: "snapshot", note },
+        exportLive,
+      );
 }

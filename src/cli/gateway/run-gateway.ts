@@ -2,7 +2,7 @@
 import { createSecureContext } from "node:tls";
 import type { ExtendedClient } from "../../client/client.ts";
 import { replicasMax } from "../../core/limits.ts";
-import type { Log } from "../../core/log.ts";
+import type { Log, LogCode } from "../../core/log.ts";
 import { Gateway } from "../../edges/gateway/gateway.ts";
 import { isLoopback } from "../../edges/gateway/guards.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
@@ -149,7 +149,16 @@ export async function runGateway(values: GatewayValues, terminal: Terminal): Pro
     }
   }
 
-  const use = { ifMissing: null, consequence: "The gateway has stopped.", timeoutMs };
+  const use = {
+    ifMissing: null,
+    consequence: "The gateway has stopped.",
+    timeoutMs,
+    purpose: "writes",
+    note(text: string, code?: LogCode): void {
+      if (code === undefined) log("info", text);
+      else log("warn", text, code);
+    },
+  } as const;
   await (file === undefined ? serve() : withFile(file, use, serve)).finally(endWatch);
   return 0;
 }
