@@ -7,7 +7,7 @@ import { type Books, type Chart, type NewEntry, openBooks } from "../../src/book
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { bookLimits } from "../../src/protocol/books/format.ts";
 import { lastRelease, releasedLibrary } from "../releases/modules.ts";
-import { all, codeOf, line } from "./shop.ts";
+import { all, codeOf, line, unchecked } from "./shop.ts";
 
 const chart: Chart = {
   zone: "UTC",
@@ -139,7 +139,7 @@ test("nine nested limits bind beside four shared ones of the other side", async 
   await spend(books, names[8]!, 1);
   for (const [depth, name] of names.entries()) await books.update(name, { max: `${100 - depth}` });
   const shared = names.slice(0, 4).map((name) => [name, { side: "credit", max: "0" }]);
-  await books.define({ shared: Object.fromEntries(shared) });
+  await unchecked(books).define({ shared: Object.fromEntries(shared) });
   expect(await spend(books, names[8]!, 91)).toBe("ok");
   for (const name of names.slice(0, 8).reverse()) {
     const beyond = post(books, { lines: [line(`${name}:b`, "bank", 1.01)] });

@@ -7,7 +7,7 @@ import {
   type NewLine,
   openBooks,
 } from "../../src/books/index.ts";
-import { codeOf } from "./shop.ts";
+import { codeOf, unchecked } from "./shop.ts";
 
 const chart = {
   zone: "UTC",
@@ -36,12 +36,15 @@ function guarded(line: NewLine, guard: Partial<Expectation> = { min: "0 EUR" }) 
   return { lines: [line], expect: [{ account, ...guard }] } satisfies NewEntry;
 }
 
-/** Ada and Bob have earned 100 and owe 30. Bob's fee came first, so his branch counts on the debit side. */
-async function openSellers(options: object = { strict: false }): Promise<Books> {
+/**
+ * Ada and Bob have earned 100 and owe 30. Bob's fee came first, so the ledger counts his branch on the debit side.
+ * @param options - Without any, guards without a side reach the ledger.
+ */
+async function openSellers(options?: object): Promise<Books> {
   const books = (await openBooks(":memory:", { chart, ...options })) as Books;
   await books.post("ada", { lines: [credit("ada:earnings", 100), debit("ada:owes", 30)] });
   await books.post("bob", { lines: [debit("bob:owes", 30), credit("bob:earnings", 100)] });
-  return books;
+  return options === undefined ? unchecked(books) : books;
 }
 
 const tried = (books: Books, entry: NewEntry) => codeOf(books.post("try", entry, { dryRun: true }));
@@ -181,8 +184,8 @@ test("a capture with the lines of its hold keeps the side of its guard", async (
   expect((await books.entry("capture"))!.expect).toEqual(guards);
 });
 
-test("a book demands a side, but answers the retry of a booked entry", async () => {
-  const books = await openSellers({});
+test.each([true, false])("a book with strict %s demands a side, but answers a retry", async (strict) => {
+  const books = await openSellers({ strict });
   const entry = guarded(debit("ada:earnings", 1));
   await expect(books.post("pay", entry)).rejects.toMatchObject({
     code: "malformed",
@@ -208,4 +211,22 @@ test("only a guard whose side is unclear is refused", async () => {
   for (const guard of [{ min: "0 EUR" }, { max: "99 EUR", exact: true }])
     expect(await tried(books, hold(guard))).toBe("ok");
   expect(await tried(books, guarded(debit("ada:earnings", 1)))).toBe("malformed");
+});
+
+test("a guard that misses a line's branch by letter case is refused, unless its entry is booked", async () => {
+  const books = await openSellers({});
+  const line = debit("ada:earnings", 1);
+  const guards = [{ account: "sellers:Ada" }, { account: "sellers:ADA:earnings", exact: true }];
+  for (const guard of guards) {
+    const entry = guarded(line, { ...owed, ...guard });
+    await expect(books.post(guard.account, entry)).rejects.toMatchObject({
+      code: "malformed",
+      message: expect.stringMatching(`on ${guard.account} .* write ${guard.account.toLowerCase()}$`),
+    });
+    await unchecked(books).post(guard.account, entry);
+    expect((await books.post(guard.account, entry)).replayed).toBe(true);
+  }
+  expect(await tried(books, guarded(line, { ...owed, account: "sellers:eve" }))).toBe("ok");
+  const both = guarded(line, { ...owed, account: "sellers:Ada" });
+  expect(await tried(books, { ...both, lines: [line, credit("Ada:earnings", 1)] })).toBe("ok");
 });

@@ -7,6 +7,7 @@
  */
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
+import { unchecked } from "./shop.ts";
 import { channelOf } from "../../src/books/book.ts";
 import { type Books, type NewEntry, openBooks, type Side } from "../../src/books/index.ts";
 import { readSums } from "../../src/books/reads/shared-sums.ts";
@@ -457,8 +458,8 @@ test.each([
           bank: { type: "asset" as const },
         },
       };
-      const options = { book: `book-${++count}`, chart, strict: false };
-      const books = (await openBooks(ledger, options)) as Books;
+      const options = { book: `book-${++count}`, chart };
+      const books = unchecked((await openBooks(ledger, options)) as Books);
       const firm = new Firm(books, world, clock, byUpdate);
       for (const each of world.history) await firm.live(each);
       await firm.limit();

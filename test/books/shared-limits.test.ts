@@ -2,6 +2,7 @@
 /** The rules of shared limits, one example each, through the library. laws.test.ts tries them in random orders. */
 import { randomUUID } from "node:crypto";
 import { expect, onTestFinished, test } from "vitest";
+import { unchecked } from "./shop.ts";
 import { type ChartPart, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 
@@ -159,12 +160,12 @@ test("raising a branch's limit in one currency keeps its own limits in the other
   expect(await post(spend("acme:ada", 1))).toBe("above_maximum credit:acme");
 });
 
-test("the first chart of a book names a pattern with the opposite side of its accounts", async () => {
+test("the first chart of a book cannot have a pattern with the opposite side of its accounts", async () => {
   const books = await openBooks(":memory:");
   onTestFinished(() => books.close());
   const shared = { "credit:*": { side: "credit", max: "100" } } as const;
   const chart = { zone: "UTC", currencies: { USD: 2 }, accounts, shared };
-  expect((await books.define(chart, { dryRun: true })).guardsTurned).toEqual(["credit:*"]);
+  await expect(books.define(chart)).rejects.toThrow('write side: "debit"');
 });
 
 test("a more exact pattern keeps the limits that it does not state, also in later currencies", async () => {
@@ -217,7 +218,8 @@ test("a live book gets a limit that counts its older accounts and holds, while e
 });
 
 test("guards and upTo read the sum of a branch with more than 48 accounts, on the chart's side", async () => {
-  const { books, post } = await open({ "credit:*": { side: "credit" } });
+  const { books, post } = await open();
+  await unchecked(books).define({ shared: { "credit:*": { side: "credit" } } });
   await post({
     lines: Array.from({ length: 60 }, (_, card) => repay(`acme:${card}`, 10).lines[0]!),
   });

@@ -6,7 +6,7 @@ import { type SendRequest, senderOf, withSender } from "../../src/client/raw-req
 import { ErrorCodes } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { all, line } from "./shop.ts";
+import { all, line, unchecked } from "./shop.ts";
 
 const accounts = {
   bank: { type: "asset" },
@@ -150,19 +150,20 @@ test.each([
   ["credit:*", "debit", false],
   ["teams:*", "credit", true],
   ["teams:*", "debit", false],
-  ["sellers:*", "credit", true],
-  ["sellers:*", "debit", true],
-] as const)("%s on the %s side turns guards round: %s", async (pattern, side, turns) => {
+  ["sellers:*", "credit", false],
+  ["sellers:*", "debit", false],
+  ["sellers:*:*", "credit", true],
+] as const)("%s on the %s side is refused, because it would turn guards round: %s", async (pattern, side, turns) => {
   const { books, warnings } = await open();
   await books.post("fee", { lines: [line("sellers:bob:owes", "bank", 1)] });
   await books.post("sale", { lines: [line("bank", "sellers:bob:earnings", 9)] });
   const part = { shared: { [pattern]: { side } } };
-  const { guardsTurned } = await books.define(part, { dryRun: true });
-  expect([guardsTurned, warnings]).toEqual([turns ? [pattern] : undefined, []]);
-  await books.define(part);
-  await books.define(part);
-  const warning = expect.stringMatching(`^PACIOLI_GUARD_SIDE_TURNED .* give it side: "(?!${side})`);
-  expect(warnings).toEqual(turns ? [warning] : []);
+  if (turns) await expect(books.define(part)).rejects.toThrow("would turn its guards round");
+  else await books.define(part);
+  // An earlier release may have stored it.
+  await unchecked(books).define(part);
+  expect((await books.define(part)).changes).toEqual([]);
+  expect(warnings).toEqual([]);
 });
 
 test.each([

@@ -1,6 +1,7 @@
 /** A small book for tests, and shorthands for lines and refusals. */
 import { onTestFinished, vi } from "vitest";
-import { type Chart, openBooks, Refused } from "../../src/books/index.ts";
+import { channelOf, writesOver } from "../../src/books/book.ts";
+import { type Books, type Chart, openBooks, Refused } from "../../src/books/index.ts";
 import { Channel } from "../../src/books/transport/channel.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { openLedger } from "../../src/embedded/index.ts";
@@ -33,6 +34,11 @@ export async function openShop(path = ":memory:", options: { levelMax?: number }
   return { ledger, books };
 }
 
+/** Its writes skip the library's newer refusals, so the ledger gets what an earlier release would send. */
+export function unchecked(books: Books): Books {
+  return { ...books, ...writesOver(channelOf(books), "copying") };
+}
+
 /** The code of the call's refusal, or "ok". */
 export function codeOf(call: Promise<unknown>): Promise<string> {
   return call.then(
@@ -51,8 +57,7 @@ export async function all<T>(list: AsyncIterable<T>): Promise<T[]> {
 export async function watchedBooks(ledger: object) {
   const world = { ledger, sent: [] as number[] };
   const send: SendRequest = (request, onQueued) => {
-    // Looks for traps come by the clock, and traps.test.ts counts them.
-    if (!request.scope?.book.startsWith("beside ")) world.sent.push(request.operation);
+    world.sent.push(request.operation);
     return senderOf(world.ledger)!(request, onQueued);
   };
   const books = await openBooks(withSender(send, {}));

@@ -234,19 +234,14 @@ test("settings, locks, lists, reports and CSV", async () => {
     expect(body).toMatchObject({ rows: [{ account: "bank" }], omitted: 1 });
 });
 
-test("the gateway warns of traps, and a dry run names the branches that need a side", async () => {
+test("the gateway refuses a misspelt guard, and a dry run names the branches that need a side", async () => {
   const { api, book } = await shop();
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
   const dryRun = await api.put(`${book}/chart?dryRun=true`, {
     accounts: { "income:due": { type: "asset" } },
   });
   expect(dryRun.body).toMatchObject({ needSide: ["income"] });
-  const expecting = [{ account: "wallets:eve", max: "5 USD" }];
-  await api.put(`${book}/entries/k`, { lines: [line("bank", ada, 100)], expect: expecting });
-  await eventually(() =>
-    warn.mock.calls.some(([text]) => `${text}`.includes("guard on wallets:eve cannot apply")),
-  );
+  const entry = { lines: [line("bank", ada, 100)], expect: [{ account: "wallets:Ada", max: "5 USD" }] };
+  expect((await api.put(`${book}/entries/k`, entry)).outcome).toBe("400 malformed");
 });
 
 test("a chart has a dry run and a revision, and a balance can be exact", async () => {

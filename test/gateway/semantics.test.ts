@@ -85,7 +85,7 @@ test("a chart that inherits keeps its nulls over HTTP, and a balance has its sid
   expect((await on("left", "balance")).outcome).toBe("400 malformed");
 });
 
-test("a guard and an upTo keep their side, and a backwards guard says what to add", async () => {
+test("a guard and an upTo keep their side, and a guard without one says what to add", async () => {
   const { api, books, put } = await shop();
   const [seller, earnings, owes] = ["sellers:bob", "sellers:bob:earnings", "sellers:bob:owes"];
   await books.define({
@@ -99,8 +99,8 @@ test("a guard and an upTo keep their side, and a backwards guard says what to ad
     expect: [{ ...guard, side }],
   });
   expect((await api.put(`${book}/entries/out`, payout(100, null))).body).toMatchObject({
-    status: 422,
-    code: "expectation_failed",
+    status: 400,
+    code: "malformed",
     detail: expect.stringMatching(/\bside\b.*"credit"/),
   });
   expect(await put("out", payout(100, "credit"))).toBe("422 expectation_failed");

@@ -35,9 +35,8 @@ import {
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
 import { branchesThatNeedSide } from "../traps/lost-sides.ts";
-import { sharedChanges, sharedWarnings } from "../traps/shared-changes.ts";
+import { checkSharedSides, patternsThatLoseLimits } from "../traps/shared-changes.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
-import type { Notice } from "../warnings.ts";
 import { sendChange } from "../writes/change.ts";
 import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";
 import { checkLimits } from "./check-limits.ts";
@@ -59,8 +58,6 @@ export interface DefineHooks {
   check?(known: KnownChart | null): void;
   /** Called after each step of a count that is not yet complete. */
   counted?(): void;
-  /** Called at the end, for each pattern that turns guards round. */
-  warn?(warning: Notice): void;
 }
 
 const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
@@ -90,7 +87,7 @@ async function merge(
   channel: WriteChannel,
   part: NullableChart,
   options: { dryRun?: boolean | undefined },
-  { check, counted, warn }: DefineHooks,
+  { check, counted }: DefineHooks,
   progress: Progress,
 ): Promise<Defined> {
   checkOptions("the options", options, ["dryRun"]);
@@ -135,13 +132,14 @@ async function merge(
     const rules = new Rules(after, rulesInForce(after));
     const gained = (known?.rules.shared ?? new SharedRules()).gainedBy(after.shared);
     for (const pattern of gained) checkCoversAccounts(pattern, rules);
+    if (channel.strictness !== "copying") checkSharedSides(known?.rules, rules);
     const changes = changesOf(known?.rules, rules);
     const stated = { ...given, accounts: spelt(given.accounts), shared: spelt(given.shared) };
     checkLimits(known?.rules, rules, stated);
     const unlimited = droppedLimits(known?.rules, rules, stated, dryRun);
     if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
     if (dryRun && known !== null) await addNames(channel, unlimited, rules);
-    const ofShared = sharedChanges(known?.rules, rules, gained);
+    const sharedRemoved = known === null ? [] : patternsThatLoseLimits(known.rules, rules);
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.
     const restates =
       (after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts)) ||
@@ -160,7 +158,6 @@ async function merge(
       });
     }
     if (writes && !(await store(channel, known, json))) continue;
-    for (const warning of sharedWarnings(ofShared, rules)) warn?.(warning);
     const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
     const missBelow = dryRun && known !== null ? await settingsThatMissBelow(channel) : [];
     return {
@@ -168,7 +165,7 @@ async function merge(
       unlimited,
       ...(needSide.length > 0 && { needSide }),
       ...(missBelow.length > 0 && { missBelow }),
-      ...ofShared,
+      ...(sharedRemoved.length > 0 && { sharedRemoved }),
     };
   }
 }

@@ -40,7 +40,6 @@ import { noWords, type WordReader } from "../../protocol/books/words.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { KnownChart } from "../charts/known-chart.ts";
 import type { Strictness } from "../missing.ts";
-import type { Watcher } from "../traps/doubts.ts";
 import type { CallLimits } from "./call-limits.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
 import { contentOf, type Item, type RequestHead, type Result } from "./item.ts";
@@ -103,16 +102,13 @@ export type WriteChannel = ReadChannel &
 export class Channel implements LaneOwner {
   /** A call that can be stopped has its own view of the channel. It finds here what takes no waiting. */
   readonly shared: Channel = this;
-  /** Null for our own tools, whose user cannot change their calls. */
-  watch: Watcher | null = null;
   readonly calls = new OpenCalls();
-  scopeName: string;
   private readonly writes: Lane;
   private readonly reads: Lane;
   /** Withdraws the requests that are in no lane. */
   private unlaned = new AbortController();
   private readonly sendUnlaned: SendRequest = (request) =>
-    this.send({ ...request, scope: { book: this.scopeName } }, undefined, this.unlaned.signal);
+    this.send({ ...request, scope: { book: this.book } }, undefined, this.unlaned.signal);
   /** Null until the book was found. */
   chart: KnownChart | null = null;
   /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
@@ -132,7 +128,6 @@ export class Channel implements LaneOwner {
     private readonly by: string,
     readonly strictness: Strictness = "copying",
   ) {
-    this.scopeName = book;
     this.writes = new Lane(this, "writes");
     this.reads = new Lane(this, "reads");
   }

@@ -33,7 +33,7 @@ import { isOpen, type PackedItems, type Waiter } from "./waiter.ts";
 export interface LaneOwner {
   readonly send: SendRequest;
   /** The book that its requests concern, as the queue is told (client/order.ts). */
-  readonly scopeName: string;
+  readonly book: string;
   /** Changes with each eviction. */
   readonly session: number;
   /** Whether a request with these writes can be sent. Otherwise `prepare` brings it one step closer. */
@@ -235,7 +235,7 @@ export class Lane implements Source {
   }
 
   private packItems(waiters: readonly Waiter[], follows: boolean): Packed {
-    const { scopeName: book, session, headFor } = this.owner;
+    const { book, session, headFor } = this.owner;
     const lineage = this.send.lineage?.();
     const hasLists = waiters.some(({ item }) => item.parts !== undefined);
     const items = hasLists

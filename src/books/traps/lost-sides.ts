@@ -1,6 +1,6 @@
 /**
  * Finds the branches that a new chart first allows accounts of both sides. A guard or `upTo` on one then needs a `side`,
- * and a strict book refuses it without (../writes/guard-notices.ts), even if the branch never gets such an account.
+ * and is refused without it (../writes/unclear-guards.ts), even if the branch never gets such an account.
  */
 import { lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 

@@ -1,15 +1,14 @@
 /**
- * Finds the changes of a chart's `shared` that let entries pass which were refused before: a removed limit, and a new
- * pattern that turns guards round. A guard without `side` takes that of the pattern from then on.
+ * Finds the changes of a chart's `shared` that let entries pass which were refused before. It lists a removed limit, and
+ * refuses a new pattern that would turn guards round: one without `side` takes that of the pattern from then on.
  */
 import { isDeepStrictEqual } from "node:util";
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
+import { Refused } from "../../protocol/books/refused.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { SharedPattern } from "../../protocol/books/shared.ts";
-import type { Defined } from "../types.ts";
-import type { Notice } from "../warnings.ts";
 
 /** The names that are tried for one pattern. */
 const namesMax = 64;
@@ -47,52 +46,25 @@ function losesLimit({ text, parts, rule }: SharedPattern, before: Rules, after: 
   });
 }
 
-/**
- * A guard without `side` has had that of its name's type, or else that of the branch's first account. So any branch with both
- * sides may be turned. New accounts count too, because the opposite of their side is more often a mistake than meant.
- */
-function turnsGuards(
-  { parts, rule: { side } }: SharedPattern,
-  before: Rules | undefined,
-  after: Rules,
-): boolean {
-  return namesOf(parts, Object.keys(after.inForce)).some((name) => {
-    if (!after.hasBranch(name) || before?.shared.sideOf(name)) return false;
-    const type = after.of(name)?.type;
-    if (type !== undefined) return sideOf(type) !== side;
-    const other = side === "debit" ? "credit" : "debit";
-    return !after.onSide(side).hasBranch(name) || before?.onSide(other).hasBranch(name) === true;
-  });
+export function patternsThatLoseLimits(before: Rules, after: Rules): string[] {
+  const losing = after.shared.patterns.filter((pattern) => losesLimit(pattern, before, after));
+  return losing.map(({ text }) => text);
 }
 
-export type SharedChanges = Pick<Defined, "sharedRemoved" | "guardsTurned">;
-
-export function sharedChanges(
-  before: Rules | undefined,
-  after: Rules,
-  gained: readonly string[],
-): SharedChanges {
-  const sharedRemoved: string[] = [];
-  const guardsTurned: string[] = [];
-  for (const pattern of after.shared.patterns) {
-    if (before !== undefined && losesLimit(pattern, before, after))
-      sharedRemoved.push(pattern.text);
-    if (gained.includes(pattern.text) && turnsGuards(pattern, before, after))
-      guardsTurned.push(pattern.text);
+/** A side can never change, so it must be that of each name's own type, or else of some accounts of its branch. */
+export function checkSharedSides(before: Rules | undefined, after: Rules): void {
+  for (const { text, parts, rule } of after.shared.patterns) {
+    if (Object.hasOwn(before?.chart.shared ?? {}, text)) continue;
+    const turned = namesOf(parts, Object.keys(after.inForce)).find((name) => {
+      if (!after.hasBranch(name) || before?.shared.sideOf(name)) return false;
+      const type = after.of(name)?.type;
+      return type ? sideOf(type) !== rule.side : !after.onSide(rule.side).hasBranch(name);
+    });
+    if (turned === undefined) continue;
+    const other = rule.side === "debit" ? "credit" : "debit";
+    throw new Refused(
+      "chart_conflict",
+      `${turned.replaceAll(anyPart, "*")} counts ${other}s as positive, so the side ${rule.side} of ${text} in shared would turn its guards round; write side: "${other}", and state min and max on that side`,
+    );
   }
-  return {
-    ...(sharedRemoved.length > 0 && { sharedRemoved }),
-    ...(guardsTurned.length > 0 && { guardsTurned }),
-  };
-}
-
-export function sharedWarnings({ guardsTurned = [] }: SharedChanges, { chart }: Rules): Notice[] {
-  return guardsTurned.map((pattern) => {
-    const { side } = chart.shared![pattern]!;
-    const old = side === "debit" ? "credit" : "debit";
-    return {
-      code: "PACIOLI_GUARD_SIDE_TURNED",
-      text: `${pattern} in shared counts ${side}s as positive on branches whose balance may count ${old}s, so check the signs of its min and max; a guard or upTo without side does the same from now on, and to keep its meaning, give it side: "${old}"`,
-    };
-  });
 }

@@ -16,8 +16,6 @@ import type { KnownChart } from "../charts/known-chart.ts";
 import { checkFields, flagOf, isPlainName, nameOf, none } from "../input.ts";
 import { amountOf, writeUnits } from "../money.ts";
 import type { Nullable } from "../nullable.ts";
-import type { Doubt } from "../traps/doubts.ts";
-import { doubtOfGuard } from "../traps/entry-limits.ts";
 import { type Asked, askedOf, sideCodeOf } from "./encode-extensions.ts";
 import { hasMissingWord, unseenIn } from "./names.ts";
 
@@ -102,25 +100,6 @@ export class Moves {
 
   get statedSides(): number[] {
     return this.expectations.map(({ statedSide }) => statedSide);
-  }
-
-  /** @param named - `namesOfLines`. */
-  doubts(named: readonly string[]): readonly Doubt[] {
-    if (this.expectations.length === 0) return none;
-    const { names, currencies } = this;
-    const doubts: Doubt[] = [];
-    const bounds = this.expectations.filter(({ flags }) => flags !== ExpectFlag.version);
-    for (const { place, flags, isExact, max } of bounds) {
-      const currency = currencies[place]!;
-      const demandsNothing = flags === ExpectFlag.max && max === 0n;
-      const touched = named.filter((_, at) => currencies[at] === currency);
-      const doubt = doubtOfGuard(
-        { name: names[place]!, currency, isExact, demandsNothing },
-        touched,
-      );
-      if (doubt !== null) doubts.push(doubt);
-    }
-    return doubts;
   }
 
   /** Null unless all accounts have the same, and nothing is expected of them. */

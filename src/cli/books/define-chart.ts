@@ -48,7 +48,7 @@ export async function defineChart(
     if (steps === 1) terminal.error(countingNote);
   };
   requireValues("strict", "a chart", chart);
-  const merged = await define(channel, chart, { dryRun }, { warn, counted });
+  const merged = await define(channel, chart, { dryRun }, { counted });
   for (const { pattern, field, wider, names = [] } of dryRun ? merged.unlimited : []) {
     const inUse = names.length === 0 ? "" : `; in use: ${names.join(", ")}`;
     warn({ text: `${pattern} does not get the ${field} of ${wider}${inUse}` });
@@ -79,7 +79,7 @@ export async function defineChart(
 }
 
 const needSideText = (branches: readonly string[]): string =>
-  `${branches.join(" and ")} would allow accounts of both sides, so strict programs would refuse a guard or upTo there that has no side; add side to those first`;
+  `${branches.join(" and ")} would allow accounts of both sides, so a guard or upTo there that has no side would be refused; add side to those first`;
 
 function changeText({ field, of, from, to }: ChartChange | TitleChange): string {
   const shown = (value: unknown): string => (value === null ? "none" : JSON.stringify(value));

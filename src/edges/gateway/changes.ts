@@ -9,7 +9,6 @@ import { channelOf, shownChart } from "../../books/book.ts";
 import { define } from "../../books/charts/define.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
-import { warnOfBook } from "../../books/warnings.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
 import { isObject, type NewSettings, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
@@ -31,7 +30,6 @@ export async function defineChart(
       check: (known) => checkState(request, shownChart(known)),
       // While older accounts are counted, the connection is silent, but not idle.
       counted: () => void socket.setTimeout(socket.timeout ?? 0),
-      warn: (warning) => options.dryRun || warnOfBook(channel.book, warning),
     }),
   );
 }

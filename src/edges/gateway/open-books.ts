@@ -8,7 +8,6 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { channelOf, openBook } from "../../books/book.ts";
-import { Watch } from "../../books/traps/watch.ts";
 import type { Books } from "../../books/types.ts";
 import { levelLatest } from "../../core/format-level.ts";
 
@@ -61,10 +60,7 @@ export class OpenBooks {
   }
 
   private async open<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
-    const opening = openBook(this.client, { book }).then((opened) => {
-      channelOf(opened).watch = new Watch(channelOf(opened));
-      return opened;
-    });
+    const opening = openBook(this.client, { book });
     this.opening.set(book, opening);
     let books: Books | undefined;
     try {

@@ -211,11 +211,6 @@ export const Defined = object(
     sharedRemoved: optional(
       listOf(text(), { description: "The patterns in `shared` whose branches lose a limit." }),
     ),
-    guardsTurned: optional(
-      listOf(text(), {
-        description: "The new patterns in `shared` that turn the side of guards without a `side`.",
-      }),
-    ),
     newerRevision: optional(Type.Integer({ description: "The book's, if the chart was ignored." })),
   },
   "Defined",

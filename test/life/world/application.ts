@@ -3,6 +3,7 @@
  *
  * Invariant: it keeps both until it is evicted or the cluster has other addresses, as a real one would.
  */
+import { openBook } from "../../../src/books/book.ts";
 import { momentOf } from "../../../src/books/calendar.ts";
 import {
   type Books,
@@ -10,7 +11,7 @@ import {
   type Expectation,
   type NewEntry,
   type NewLine,
-  openBooks,
+  type openBooks,
   type Refused,
 } from "../../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
@@ -66,7 +67,7 @@ export class Application {
   /** @param library - Loads that of its release. */
   constructor(
     readonly name: string,
-    private readonly library = (): Library => ({ createClient, openBooks }),
+    private readonly library = (): Library => ({ createClient, openBooks: openUnchecked as typeof openBooks }),
   ) {}
 
   get client(): ExtendedClient {
@@ -252,4 +253,9 @@ function sharedRulesIn(codes: readonly string[]) {
     return [pattern, Object.fromEntries(byCurrency)];
   });
   return Object.fromEntries(rules);
+}
+
+/** Guards without a side then reach the ledger, as those of earlier releases do. */
+function openUnchecked(client: object, { book, by }: { book?: string; by?: string }): Promise<Books> {
+  return openBook(client, { book, by }, undefined, "copying");
 }
