@@ -28,6 +28,7 @@ export async function balanceHistory(
       currency,
       through,
       knownAt,
+      side: sideFor(book, name),
     });
     balances.set(through, unitsOf(posted));
   };
@@ -54,3 +55,6 @@ export async function balanceHistory(
   for (let day = first.date; day < end; day = addDays(day, step)) await sample(day);
   return history(step);
 }
+
+/** A group with accounts of both sides has no side of its own, so the page shows it as a trial balance does. */
+export const sideFor = (book: Book, name: string) => (book.rules.isMixed(name) ? "debit" : undefined);

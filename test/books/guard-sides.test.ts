@@ -196,7 +196,7 @@ test.each([true, false])("a book with strict %s demands a side, but answers a re
   const all = { ...debit("ada:earnings", "all"), upTo: "sellers:ada" };
   expect(await tried(books, { lines: [all] })).toBe("malformed");
   expect(await tried(books, { lines: [{ ...all, side: "credit" }] })).toBe("ok");
-  const { version } = await books.balance("sellers:ada", "EUR");
+  const { version } = await books.balance("sellers:ada", "EUR", { side: "credit" });
   for (const guard of [{ version }, { account: "sellers:ada:earnings", min: "0 EUR" }])
     expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");
 });

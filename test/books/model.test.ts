@@ -24,6 +24,8 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
 import { firstInCi, nightlyTest, releaseTest, sweep } from "../support/sweeps.ts";
+import { Rules } from "../../src/protocol/books/rules.ts";
+import type { BalanceOptions } from "../../src/books/types.ts";
 import { libraryOn } from "./library.ts";
 import { Rig } from "./rig.ts";
 
@@ -137,8 +139,15 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   });
   // Drawing it would change the seed's workload.
   const side = round % 4 < 2 ? "debit" : "credit";
+  const rules = new Rules(book.chart as ConstructorParameters<typeof Rules>[0]);
+  const sharedSide = (name: string) => (rules.hasBothSides(name) && rules.shared.sideOf(name)) || undefined;
+  const compareBalance = async (name: string, expected: Reports, at?: BalanceOptions) => {
+    const balance = books.balance(name, code, at);
+    if (rules.isMixed(name)) await expect(balance, name).rejects.toThrow("add side");
+    else expect(await balance, name).toEqual(expected.balance(name, false, sharedSide(name)));
+  };
   for (const name of model.level < 5 ? [] : ["bank", workload.branch()]) {
-    expect(await books.balance(name, code), name).toEqual(present.balance(name));
+    await compareBalance(name, present);
     const sided = await books.balance(name, code, { side });
     expect(sided, name).toEqual(present.balance(name, false, side));
   }
@@ -175,7 +184,7 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
       });
     }
     const name = workload.branch();
-    expect(await books.balance(name, code, at), name).toEqual(reports.balance(name));
+    await compareBalance(name, reports, at);
     const sided = await books.balance(name, code, { ...at, side });
     expect(sided, name).toEqual(reports.balance(name, false, side));
     if (book.rule(name)) {
@@ -211,11 +220,11 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     );
   const name = account ?? "bank";
   const exact = maybe(Boolean(book.rule(name)) && random.chance(0.5));
-  const stated = round % 3 === 2 ? side : undefined;
+  const stated = round % 3 === 2 || rules.isMixed(name) ? side : undefined;
   return comparePages(
     rig,
     books.statement(name, code, { ...period, order, exact, side: stated, counterAccounts: true }),
-    ordered(reports.statement(name, exact, stated)),
+    ordered(reports.statement(name, exact, stated ?? (exact ? undefined : sharedSide(name)))),
   );
 }
 

@@ -98,16 +98,16 @@ test("a pattern has the sum of its accounts, and a scan lists them, at any time"
   }
 });
 
-test("a pattern counts on the side of its rule, or else of its oldest account", async () => {
+test("a pattern counts on the side of its rule, and needs a stated one if it mixes both", async () => {
   const books = await openCustomers();
   expect(await books.balance("customers:*:cash", "USD")).toMatchObject({ side: "credit" });
-  expect(await books.balance("customers:*", "USD")).not.toHaveProperty("side");
+  expect(await codeOf(books.balance("customers:*", "USD"))).toBe("malformed");
   await books.post("lend", { lines: [line("customers:a:loan", "bank", 30)] });
   await books.post("pay in", { lines: [line("bank", "customers:a:cash", 10)] });
-  expect(await books.balance("customers:*", "USD")).toEqual(
-    await books.balance("customers", "USD"),
+  expect(await books.balance("customers:*", "USD", { side: "debit" })).toEqual(
+    await books.balance("customers", "USD", { side: "debit" }),
   );
-  expect(await books.balance("customers:*", "USD")).toMatchObject({ posted: "20.00 USD" });
+  expect(await books.balance("customers:*", "USD", { side: "debit" })).toMatchObject({ posted: "20.00 USD" });
 });
 
 test("a misspelt pattern or a wrong bound is refused", async () => {

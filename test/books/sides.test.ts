@@ -1,7 +1,7 @@
 // @module-tag quick
 /** The sign of a group, and the statement of a name with accounts below it. model.test.ts has random ones. */
 import { expect, test } from "vitest";
-import type { Books, Period } from "../../src/books/index.ts";
+import type { Books, Period, Side } from "../../src/books/index.ts";
 import { ada, codeOf, fees, line, openShop } from "./shop.ts";
 
 const ines = "customers:ines";
@@ -20,7 +20,7 @@ async function openCustomers(): Promise<Books> {
 }
 
 /** Checks that the statement agrees with the balance. */
-async function shown(books: Books, name: string, at: Period = {}): Promise<string> {
+async function shown(books: Books, name: string, at: Period & { side?: Side } = {}): Promise<string> {
   const { posted, side } = await books.balance(name, "USD", at);
   const { summary, items } = await books.statement(name, "USD", at).page({ limit: 1000 });
   expect([summary!.closing, summary!.side]).toEqual([posted, side]);
@@ -28,17 +28,18 @@ async function shown(books: Books, name: string, at: Period = {}): Promise<strin
   return `${posted} ${side}`;
 }
 
-test("the first account decides the side of a group, whatever is backdated", async () => {
+test("a mixed group takes its side from the call or from shared, and never from its first account", async () => {
   const books = await openCustomers();
-  expect(await shown(books, ines)).toBe("0.00 USD undefined");
-  const { recorded } = await books.post("in", { date: "2024-03-01", lines: [topUp()] });
-  await books.post("fee", { date: "2024-02-01", lines: [fee()] });
-  expect(await shown(books, ines)).toBe("17.00 USD credit");
-  expect(await shown(books, ines, { knownAt: recorded })).toBe("20.00 USD credit");
-  expect(await shown(books, ines, { through: "2024-02-15" })).toBe("-3.00 USD credit");
-
-  await books.post("both", { lines: [fee("customers:tom"), topUp("customers:tom")] });
-  expect(await shown(books, "customers:tom")).toBe("-17.00 USD debit");
+  await books.post("in", { lines: [topUp(), fee(), fee("customers:tom"), topUp("customers:tom")] });
+  for (const name of [ines, "customers:eve", "customers"]) {
+    await expect(books.balance(name, "USD")).rejects.toThrow('add side: "credit"');
+    await expect(books.statement(name, "USD").page()).rejects.toThrow('add side: "credit"');
+  }
+  expect(await shown(books, ines, { side: "debit" })).toBe("-17.00 USD debit");
+  await books.define({ shared: { "customers:*": { side: "credit" } } });
+  for (const name of [ines, "customers:tom"]) expect(await shown(books, name)).toBe("17.00 USD credit");
+  expect(await books.balance("customers:*", "USD")).toMatchObject({ posted: "34.00 USD" });
+  expect(await shown(books, ines, { side: "debit" })).toBe("-17.00 USD debit");
 });
 
 test.each([
@@ -50,7 +51,7 @@ test.each([
     const lines = Array.from({ length: 200 }, (_, number) => kind(`customers:${number}`));
     await books.post(`${at}`, { lines });
   }
-  expect(await shown(books, "customers")).toBe(`${posted} ${side}`);
+  expect(await shown(books, "customers", { side: side as Side })).toBe(`${posted} ${side}`);
 });
 
 test("a name's own type decides, and a later rule cannot turn a group", async () => {

@@ -83,11 +83,7 @@ test.each(["with", "without"])(
         side: "debit",
       });
     }
-    expect(await books.balance("sellers:bob", "USD", { side: null })).toMatchObject({
-      posted: usd(-70),
-      held: usd(8),
-      side: "debit",
-    });
+    expect(await codeOf(books.balance("sellers:bob", "USD", { side: null }))).toBe("malformed");
     expect(await books.balance("sellers:eve", "USD", { side: "credit" })).toMatchObject(due(0));
     const { summary } = await books.statement("sellers:eve", "USD", { side: "credit" }).page();
     expect(summary).toMatchObject({ side: "credit", closing: usd(0) });
@@ -136,7 +132,7 @@ test.each(["sellers:ada", "sellers:ada:earnings"])(
     await trade(books, ["ada"]);
     await books.post("more", { lines: [line("bank", "sellers:ada:earnings", 5)] });
     const stated = [...sides, undefined];
-    for (const own of stated) {
+    for (const own of name === "sellers:ada" ? sides : stated) {
       const { next: after } = await books.statement(name, "USD", { side: own }).page({ limit: 1 });
       for (const side of stated) {
         const code = await codeOf(books.statement(name, "USD", { side }).page({ after }));

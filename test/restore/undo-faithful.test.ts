@@ -114,7 +114,8 @@ test("an undo names the groups whose sign it changes", async () => {
   expect(undone.stdout).toContain(
     'groups whose sign changes: 1\n  "customers:ines" of book main now counts debits of USD as positive\n',
   );
-  expect(await undone.books.balance("customers:ines", "USD")).toMatchObject({ side: "debit" });
+  const [first] = await all(undone.books.accounts({ under: "customers:ines" }));
+  expect(first).toMatchObject({ type: "asset" });
 });
 
 test("an undone entry never reads as paid, also after an export and import", async () => {

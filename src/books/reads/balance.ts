@@ -14,7 +14,7 @@ import { checkOptions, flagOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { BalanceOptions } from "../types.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
-import { type Selection, selectionOf } from "./selection.ts";
+import { type Selection, selectionOf, sideNeeded } from "./selection.ts";
 import { forEachAccount, netAt, periodOf, sides, signOfSide, statedSide } from "./totals.ts";
 
 export const balanceFields = ["through", "knownAt", "exact", "side"];
@@ -233,16 +233,19 @@ export async function balance(
 ): Promise<Balance> {
   checkOptions("the options", at, balanceFields);
   const selection = selectionOf("the account", account, flagOf("exact", at.exact));
-  const side = statedSide(at.side);
+  const stated = statedSide(at.side);
   const currency = channel.withChart((chart) => chart.currency(code));
-  const reader = new BalanceReader(
-    channel,
-    currency instanceof Promise ? await currency : currency,
-    at,
-  );
+  const unit = currency instanceof Promise ? await currency : currency;
+  const { chart } = channel;
+  const expected = stated ?? selection.side(chart!.rules);
+  const reader = new BalanceReader(channel, unit, expected ? { ...at, side: expected } : at);
   // A misspelt pattern is refused before it costs a scan.
   if (account.includes("*")) await selection.check(channel);
   const listed = await reader.list(selection);
   if (listed.totals.firstType === undefined) await selection.check(channel);
+  // The read has brought the chart up to date.
+  const side = chart === channel.chart ? expected : (stated ?? selection.side(channel.chart!.rules));
+  if (side === null) throw sideNeeded(account);
+  if (side !== undefined && side !== expected) return balance(channel, account, code, { ...at, side });
   return side === undefined ? (await reader.balanceOf(listed))! : reader.balanceOn(side, listed);
 }

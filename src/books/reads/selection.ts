@@ -5,9 +5,11 @@
 import { isNameText, nameRules } from "../../protocol/books/chart.ts";
 import { type AccountType, bookLimits } from "../../protocol/books/format.ts";
 import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Side } from "../../protocol/books/values.ts";
 import { isUnder, malformed, nameOf, textOf, unknownAccount } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import { checkBranch, leadingType, ruleOf } from "./totals.ts";
+import { checkBranch, leadingType, ruleOf, sides } from "./totals.ts";
 
 export interface Selection {
   /** The ledger lists the accounts at and below this name. Empty for the whole book. */
@@ -19,6 +21,11 @@ export interface Selection {
   has(name: string): boolean;
   /** A misspelt name or pattern must not pass for one without a balance. */
   check(channel: ReadChannel): Promise<unknown>;
+  /**
+   * Where the chart allows accounts of both sides: the side in `shared`, or null if neither that nor a type gives one.
+   * Otherwise undefined, and `type` decides.
+   */
+  side(rules: Rules): Side | null | undefined;
   /** The type on whose side the sum counts. @param first - That of its oldest account. */
   type(channel: ReadChannel, first: AccountType | undefined): AccountType | undefined;
 }
@@ -41,6 +48,11 @@ export function selectName(name: string, exact: boolean): Selection {
     depth: 1,
     has: (other) => (exact ? other === name : isUnder(other, name)),
     check: (channel) => (exact ? ruleOf : checkBranch)(channel, name),
+    side(rules) {
+      const shared = exact ? null : rules.shared.sideOf(name);
+      if (shared === null && rules.of(name) !== null) return undefined;
+      return rules.hasBothSides(name) ? shared : undefined;
+    },
     type: (channel, first) => leadingType(channel, name, first),
   };
 }
@@ -54,6 +66,8 @@ function selectPattern(pattern: string, exact: boolean): Selection {
         ? !exact && overlap(rule, [...parts, "*"])
         : overlap(rule, parts);
     });
+  const ownType = (rules: Rules): AccountType | undefined =>
+    (Object.hasOwn(rules.inForce, pattern) ? rules.inForce[pattern] : rules.widerThan(pattern)[0]?.rule)?.type;
   return {
     prefix: fixedPrefixOf(pattern),
     isSingle: false,
@@ -67,10 +81,20 @@ function selectPattern(pattern: string, exact: boolean): Selection {
       if (channel.chart !== null && isAllowed(channel.chart.rules)) return;
       if (!isAllowed((await channel.readChart()).rules)) throw unknownAccount(pattern);
     },
-    type({ chart }, first) {
-      const { rules } = chart!;
-      const own = Object.hasOwn(rules.inForce, pattern) ? rules.inForce[pattern] : undefined;
-      return (own ?? rules.widerThan(pattern)[0]?.rule)?.type ?? first;
+    side(rules) {
+      // No chart can spell out this part, so it stands for any other.
+      const shared = exact ? null : rules.shared.sideOf(pattern.replaceAll("*", "
+"));
+      if (shared === null && ownType(rules) !== undefined) return undefined;
+      return sides.every((side) => isAllowed(rules.onSide(side))) ? shared : undefined;
     },
+    type: ({ chart }, first) => ownType(chart!.rules) ?? first,
   };
 }
+
+export const sideNeeded = (name: string): Refused =>
+  new Refused(
+    "malformed",
+    `the accounts of ${name} may have both sides; add side: "credit" if what you owe counts as positive, or "debit" if what you have or are owed does`,
+    { account: name },
+  );

@@ -140,7 +140,7 @@ export interface StatementOptions extends OrderedPeriod {
    * unless its only account in the currency is this one.
    */
   exact?: boolean | undefined;
-  /** The side that counts as positive. Default: that of the name's type, or else of its first account. */
+  /** The side that counts as positive. Default: that of the accounts. If they may have both: that in `shared`, or of the name's type, or else it is required. */
   side?: Side | undefined;
   /** For a single account, they take a lookup for each row. Default: only for a group. */
   counterAccounts?: boolean | undefined;

@@ -45,6 +45,7 @@ import type {
   StatementRow,
   StatementSummary,
 } from "../types.ts";
+import { selectName, sideNeeded } from "../reads/selection.ts";
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 
@@ -113,7 +114,7 @@ class Statement {
     // Without accounts below it, the name's own postings are the whole group, and much cheaper to list.
     const { exact = firstType !== undefined && !hasAccountsBelow } = this.options;
     const type = leadingType(this.channel, this.name, firstType);
-    const { side = type && sideOf(type) } = this.options;
+    const side = this.statedSide() ?? (type && sideOf(type));
     const sign = signOfSide(side ?? "debit");
     const opening = sign * sum.opening;
     const closing = opening + sign * (sum.debits - sum.credits);
@@ -146,11 +147,19 @@ class Statement {
     if (options.exact === false) throw otherList();
     const rule = channel.chart!.rules.of(name) ?? (await channel.readChart()).rules.of(name);
     if (rule === null) throw otherList();
-    const sign = signOfSide(options.side ?? sideOf(rule.type));
+    const sign = signOfSide(this.statedSide() ?? sideOf(rule.type));
     if (cursor.checks !== undefined) return this.source({ exact: true, sign }, cursor.balance);
     const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
     const net = await netBefore(channel, this.query, { ...cursor, row });
     return this.source({ exact: true, sign }, sign * net);
+  }
+
+  /** By the call, or else by the chart's `shared`. @throws {Refused} if the name needs one, and has none. */
+  private statedSide(): StatementOptions["side"] {
+    const { channel, name, options } = this;
+    const side = options.side ?? selectName(name, options.exact ?? false).side(channel.chart!.rules);
+    if (side === null) throw sideNeeded(name);
+    return side;
   }
 
   private async readTotals(): Promise<Totals> {

@@ -29,7 +29,7 @@ export const booksOptions = {
   exact: flag("Only this account, without those below it"),
   side: choice(["debit", "credit"], {
     help: "The side that counts as positive",
-    defaultText: "that of the name's type or first account",
+    defaultText: "that of the name, if it has one",
   }),
   account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
   group: flag("The statement of a group, even if the name has no account below it"),

@@ -173,7 +173,7 @@ export interface Entry<N extends Names = Names> extends NewEntry<N>, Recorded {
   reversible?: Line<N>[];
 }
 
-/** Positive on the usual side of the name's type. A group without a type has the side of its first account. */
+/** Positive on the usual side of the name's type. A group without a type has the side of its accounts, or a stated one. */
 export interface Balance<N extends Names = Names> {
   /** The balance without regard to holds. */
   posted: Money<N>;

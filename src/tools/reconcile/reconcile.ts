@@ -3,7 +3,6 @@
  *
  * Invariant: the parts of the explanation add up to the difference, exactly.
  */
-import { signOfSide } from "../../books/reads/totals.ts";
 import type { Books, Period } from "../../books/types.ts";
 import { assert } from "../../core/assert.ts";
 import { UserError } from "../../core/user-error.ts";
@@ -261,9 +260,9 @@ async function compare(
   const { books, chart, name, knownAt } = account;
   const { days } = options;
   const period = periodOf(statement, options);
-  const balance = await books.balance(name, code, { through: dateOf(period.through), knownAt });
-  // A group counts on the side of its first account, which may have no postings, and so not be the one to reconcile.
-  const posted = account.sign * signOfSide(balance.side ?? "debit") * unitsOf(balance.posted);
+  // A group may allow accounts of the other side, which have no postings.
+  const at = { through: dateOf(period.through), knownAt, side: "debit" } as const;
+  const posted = account.sign * unitsOf((await books.balance(name, code, at)).posted);
   const closing = closingOf(statement, period, chart, code, options);
   const span = { from: period.from - days, through: period.through + days };
   const keeps = (item: StatementItem | BookItem): boolean =>

@@ -38,12 +38,16 @@ export async function checkGroups(life: Life): Promise<void> {
   const { auditor, model } = life;
   const check = async (name: string, book: Book, group: string, currency: Currency) => {
     const books = await auditor.books(name);
+    const figures = figuresOf(book, group, currency);
+    // The library does not guess the side of a mixed group.
+    if (isMixed(group) && figures.endsWith("undefined")) return;
+    const own = isMixed(group) ? { side: figures.endsWith("debit") ? "debit" : "credit" } as const : {};
     const [{ posted, side }, { summary }] = await Promise.all([
-      books.balance(group, currency),
-      books.statement(group, currency).page({ limit: 1 }),
+      books.balance(group, currency, own),
+      books.statement(group, currency, own).page({ limit: 1 }),
     ]);
     const subject = `${name}: ${group} ${currency}`;
-    const expected = `${subject} ${figuresOf(book, group, currency)}`;
+    const expected = `${subject} ${figures}`;
     life.checkEqual(`${subject} ${figureOf(posted)} ${side}`, expected, "a group keeps its side");
     const closing = `${subject} ${figureOf(summary!.closing)} ${summary!.side}`;
     life.checkEqual(closing, expected, "a statement ends at the balance");

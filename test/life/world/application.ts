@@ -199,7 +199,7 @@ const answerOf = ({ lines, recorded }: Entry, replayed: boolean): Answer => ({
 async function entryOf(post: Post, books: Books): Promise<NewEntry> {
   const { lines, hold, settles, action, reverses, guard, bound, force } = post;
   if (guard && !versions.has(post)) {
-    const { version } = await books.balance(guard.account, guard.currency);
+    const { version } = await books.balance(guard.account, guard.currency, { side: "debit" });
     versions.set(post, guard.stale ? "2020-01-01T00:00:00Z" : version);
   }
   return {
