@@ -83,8 +83,7 @@ function selectPattern(pattern: string, exact: boolean): Selection {
     },
     side(rules) {
       // No chart can spell out this part, so it stands for any other.
-      const shared = exact ? null : rules.shared.sideOf(pattern.replaceAll("*", "
-"));
+      const shared = exact ? null : rules.shared.sideOf(pattern.replaceAll("*", "\n"));
       if (shared === null && ownType(rules) !== undefined) return undefined;
       return sides.every((side) => isAllowed(rules.onSide(side))) ? shared : undefined;
     },
