@@ -29,6 +29,14 @@ export function unknownAccount(account: string, line?: number): Refused {
   );
 }
 
+export const addSide =
+  'add side: "credit" if what you owe counts as positive, or side: "debit" if what you have or are owed does';
+
+export function sideNeeded(account: string): Refused {
+  const message = `the accounts of ${account} may have both sides, so the sign of their sum is unclear; ${addSide}`;
+  return new Refused("malformed", message, { account });
+}
+
 export function tooLarge(what: string, limit: number, unit = "bytes"): Refused {
   return new Refused("too_large", `${what} may have at most ${limit} ${unit}`);
 }

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { finished } from "node:stream/promises";
 import { parse } from "csv-parse/sync";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
 import { limits } from "../../src/edges/gateway/limits.ts";
 import { routes } from "../../src/edges/gateway/routes.ts";

@@ -34,8 +34,8 @@ import {
 } from "../input.ts";
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
-import { branchesThatNeedSide } from "../traps/lost-sides.ts";
-import { checkSharedSides, patternsThatLoseLimits } from "../traps/shared-changes.ts";
+import { branchesThatNeedSide } from "./lost-sides.ts";
+import { checkSharedSides, patternsThatLoseLimits } from "./shared-changes.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "../writes/change.ts";
 import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";

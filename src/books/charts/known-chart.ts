@@ -1,6 +1,6 @@
 /**
  * A book's chart as the library last read it. Within one history, charts only grow, and a currency keeps its position and
- * decimals. So an old chart can only lack a currency, and the caller then reads the chart again. For restores, see
+ * decimals. So an old chart can only lack a currency or a rule, and the caller then reads the chart again. For restores, see
  * ../transport/channel.ts.
  */
 
@@ -8,7 +8,10 @@ import { shown } from "../../client/fields.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import type { Content } from "../../protocol/books/content.ts";
 import type { Currencies } from "../../protocol/books/decode.ts";
-import { EntryView } from "../../protocol/books/entry.ts";
+import { EntryView, expectWords } from "../../protocol/books/entry.ts";
+import { ExpectFlag, expectLayout } from "../../protocol/books/format.ts";
+import { expectMarks } from "../../protocol/books/marks.ts";
+import { textAt } from "../../protocol/books/words.ts";
 import type { ChartRecord } from "../../protocol/books/records.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { Rules } from "../../protocol/books/rules.ts";
@@ -83,6 +86,20 @@ export class KnownChart implements Currencies {
         );
       }
       entry.moves.setCurrency(account, currency.number);
+    }
+    this.keepSides(other.rules);
+  }
+
+  /** If a branch has become mixed since the entry was checked, its guards keep the only side that it had. */
+  private keepSides(checked: Rules): void {
+    const { memory, moves, expectationsAt, expectationsEnd } = entry;
+    const { flags, account } = expectLayout.word;
+    for (let at = expectationsAt; at < expectationsEnd; at += expectWords) {
+      if ((memory.words[at + flags]! & expectMarks) !== ExpectFlag.branch) continue;
+      const name = textAt(memory, moves.nameAt(memory.words[at + account]!));
+      if (!this.rules.isMixed(name) || !checked.hasBranch(name) || checked.isMixed(name)) continue;
+      const side = checked.onSide("credit").hasBranch(name) ? "credit" : "debit";
+      memory.words[at + flags]! |= ExpectFlag[side] | ExpectFlag.guessed;
     }
   }
 

@@ -10,11 +10,11 @@ import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
 import { accountTotals, incomingTag, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
 import { type Currency, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Side } from "../../protocol/books/values.ts";
-import { checkOptions, flagOf } from "../input.ts";
+import { checkOptions, flagOf, sideNeeded } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { BalanceOptions } from "../types.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
-import { type Selection, selectionOf, sideNeeded } from "./selection.ts";
+import { type Selection, selectionOf } from "./selection.ts";
 import { forEachAccount, netAt, periodOf, sides, signOfSide, statedSide } from "./totals.ts";
 
 export const balanceFields = ["through", "knownAt", "exact", "side"];

@@ -5,7 +5,6 @@
 import { isNameText, nameRules } from "../../protocol/books/chart.ts";
 import { type AccountType, bookLimits } from "../../protocol/books/format.ts";
 import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
-import { Refused } from "../../protocol/books/refused.ts";
 import type { Side } from "../../protocol/books/values.ts";
 import { isUnder, malformed, nameOf, textOf, unknownAccount } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
@@ -90,10 +89,3 @@ function selectPattern(pattern: string, exact: boolean): Selection {
     type: ({ chart }, first) => ownType(chart!.rules) ?? first,
   };
 }
-
-export const sideNeeded = (name: string): Refused =>
-  new Refused(
-    "malformed",
-    `the accounts of ${name} may have both sides; add side: "credit" if what you owe counts as positive, or "debit" if what you have or are owed does`,
-    { account: name },
-  );

@@ -18,7 +18,7 @@ import {
 } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Entry } from "../../protocol/books/values.ts";
-import { checkOptions, flagOf, isUnder, nameOf } from "../input.ts";
+import { checkOptions, flagOf, isUnder, nameOf, sideNeeded } from "../input.ts";
 import { belongsTo, type Cursor, otherList } from "../reads/cursor.ts";
 import { findEntry } from "../reads/entries.ts";
 import { backwards, isNewestFirst, readPage, type Source } from "../reads/lists.ts";
@@ -45,7 +45,7 @@ import type {
   StatementRow,
   StatementSummary,
 } from "../types.ts";
-import { selectName, sideNeeded } from "../reads/selection.ts";
+import { selectName } from "../reads/selection.ts";
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 

@@ -1,26 +1,20 @@
 /**
  * Refuses a guard that would not bind as its author means: one whose side would depend on the first account of its branch,
- * and one that misses a line's branch by letter case. Neither needs a read. So a program hears of it with its first such
- * entry, and not only for the customer who opens their accounts in another order.
+ * and one that misses a line's branch by letter case. The chart alone shows both. So a program hears of it with its first
+ * such entry, and not only for the customer who opens their accounts in another order.
  */
 import { Refused } from "../../protocol/books/refused.ts";
-import { isUnder } from "../input.ts";
+import type { Rules } from "../../protocol/books/rules.ts";
+import { isUnder, none, sideNeeded } from "../input.ts";
 import type { NullableEntry } from "../nullable.ts";
-import type { ReadChannel } from "../transport/channel.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
-import { addSide } from "./refusals.ts";
 
-const withoutSide = (name: string): Refused =>
-  new Refused(
-    "malformed",
-    `the accounts below ${name} may have both sides, so a limit over them is unclear; ${addSide}`,
-  );
-
-function misspeltGuard({ expect }: NullableEntry, names: readonly string[]): Refused | null {
-  for (const { account } of expect!) {
+function misspeltGuard({ expect }: NullableEntry, { names }: EncodedEntry): Refused | null {
+  for (const { account } of expect ?? none) {
     const guard = account.normalize();
     if (names.some((name) => isUnder(name, guard))) continue;
-    const meant = names.find((name) => isUnder(name.toLowerCase(), guard.toLowerCase()));
+    // Unlike lower case, upper case has one form of sigma.
+    const meant = names.find((name) => isUnder(name.toUpperCase(), guard.toUpperCase()));
     if (meant === undefined) continue;
     const branch = meant.split(":", guard.split(":").length).join(":");
     const message = `the guard on ${guard} would not bind the line on ${meant}, because letter case counts; write ${branch}`;
@@ -29,26 +23,24 @@ function misspeltGuard({ expect }: NullableEntry, names: readonly string[]): Ref
   return null;
 }
 
-/** Returns the refusal, or null. @param entry - The third argument is its encoded form. */
-export function judgeGuards(
-  { chart }: ReadChannel,
-  entry: NullableEntry,
-  { guards, branchLines, names }: EncodedEntry,
-): Error | null {
-  const misspelt = entry.expect == null ? null : misspeltGuard(entry, names);
-  if (misspelt !== null || guards.length + branchLines === 0) return misspelt;
-  const { rules } = chart!;
-  const sideless = guards
-    .filter(({ isBound, hasSide }) => isBound && !hasSide)
-    .map(({ name }) => name);
-  if (branchLines > 0)
-    sideless.push(...branchesOf(entry.lines!.filter(({ side }) => side == null)));
-  const unclear = sideless.find((name) => rules.isMixed(name));
-  return unclear === undefined ? null : withoutSide(unclear);
+/** The branches that a bound or an `upTo` limits without a side. */
+function sideless(entry: NullableEntry, { guards, branchLines }: EncodedEntry): readonly string[] {
+  if (guards.length + branchLines === 0) return none;
+  const names = guards.filter(({ isBound, hasSide }) => isBound && !hasSide).map(({ name }) => name);
+  for (const { upTo, side } of branchLines === 0 ? none : entry.lines!)
+    if (upTo != null && side == null) names.push(upTo.normalize());
+  return names;
 }
 
-function branchesOf(lines: NullableEntry["lines"]): string[] {
-  return (lines ?? []).flatMap(({ upTo, debit, credit }) =>
-    upTo == null || upTo === debit || upTo === credit ? [] : upTo.normalize(),
-  );
+/** Whether a chart that may be outdated leaves no doubt. A name that it lacks may have both sides by now. */
+export function hasClearGuards(rules: Rules, entry: NullableEntry, encoded: EncodedEntry): boolean {
+  for (const name of sideless(entry, encoded))
+    if (rules.of(name) === null && (rules.isMixed(name) || !rules.hasBelow(name))) return false;
+  return misspeltGuard(entry, encoded) === null;
+}
+
+/** @param rules - Of the newest chart. */
+export function refusalOfGuards(rules: Rules, entry: NullableEntry, encoded: EncodedEntry) {
+  const mixed = sideless(entry, encoded).find((name) => rules.isMixed(name));
+  return misspeltGuard(entry, encoded) ?? (mixed === undefined ? null : sideNeeded(mixed));
 }

@@ -7,6 +7,7 @@ import { openBook } from "../../../src/books/book.ts";
 import { momentOf } from "../../../src/books/calendar.ts";
 import {
   type Books,
+  type BooksOptions,
   type Entry,
   type Expectation,
   type NewEntry,
@@ -256,6 +257,6 @@ function sharedRulesIn(codes: readonly string[]) {
 }
 
 /** Guards without a side then reach the ledger, as those of earlier releases do. */
-function openUnchecked(client: object, { book, by }: { book?: string; by?: string }): Promise<Books> {
+function openUnchecked(client: object, { book = "main", by }: BooksOptions): Promise<Books> {
   return openBook(client, { book, by }, undefined, "copying");
 }

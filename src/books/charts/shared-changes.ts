@@ -9,9 +9,10 @@ import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.t
 import { Refused } from "../../protocol/books/refused.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { SharedPattern } from "../../protocol/books/shared.ts";
+import type { Side } from "../../protocol/books/values.ts";
 
 /** The names that are tried for one pattern. */
-const namesMax = 64;
+const namesMax = 1024;
 
 /** No chart can spell out this part, so it stands for any other. */
 const anyPart = "\n";
@@ -51,20 +52,29 @@ export function patternsThatLoseLimits(before: Rules, after: Rules): string[] {
   return losing.map(({ text }) => text);
 }
 
-/** A side can never change, so it must be that of each name's own type, or else of some accounts of its branch. */
+/**
+ * A side can never change, so it must be that of each name's own type, or else of some accounts of its branch. If the
+ * stored chart has that branch, those accounts must be in it, because its guards have counted on their side so far.
+ */
 export function checkSharedSides(before: Rules | undefined, after: Rules): void {
+  const turns = (name: string, side: Side): boolean => {
+    if (!after.hasBranch(name) || before?.shared.sideOf(name)) return false;
+    const rules = before?.hasBranch(name) ? before : after;
+    const type = after.of(name)?.type;
+    return type ? sideOf(type) !== side : !rules.onSide(side).hasBranch(name);
+  };
   for (const { text, parts, rule } of after.shared.patterns) {
     if (Object.hasOwn(before?.chart.shared ?? {}, text)) continue;
-    const turned = namesOf(parts, Object.keys(after.inForce)).find((name) => {
-      if (!after.hasBranch(name) || before?.shared.sideOf(name)) return false;
-      const type = after.of(name)?.type;
-      return type ? sideOf(type) !== rule.side : !after.onSide(rule.side).hasBranch(name);
-    });
+    const names = namesOf(parts, Object.keys(after.inForce));
+    const turned = names.find((name) => turns(name, rule.side));
     if (turned === undefined) continue;
     const other = rule.side === "debit" ? "credit" : "debit";
+    const advice = names.some((name) => turns(name, other))
+      ? "give the branches of each side a pattern of their own"
+      : `write side: "${other}", and state min and max on that side`;
     throw new Refused(
       "chart_conflict",
-      `${turned.replaceAll(anyPart, "*")} counts ${other}s as positive, so the side ${rule.side} of ${text} in shared would turn its guards round; write side: "${other}", and state min and max on that side`,
+      `${turned.replaceAll(anyPart, "*")} counts ${other}s as positive, so the side ${rule.side} of ${text} in shared would turn its guards round; ${advice}`,
     );
   }
 }
