@@ -57,4 +57,5 @@ export async function balanceHistory(
 }
 
 /** A group with accounts of both sides has no side of its own, so the page shows it as a trial balance does. */
-export const sideFor = (book: Book, name: string) => (book.rules.isMixed(name) ? "debit" : undefined);
+export const sideFor = (book: Book, name: string) =>
+  book.rules.isMixed(name) ? "debit" : undefined;

@@ -78,7 +78,13 @@ async function readStatement(get: Get, path: string, query: Query): Promise<Stat
 /** @param exact - Otherwise it covers the accounts below the name, as the balance does. */
 function Statement({ book, name, exact }: { book: Book; name: string; exact: boolean }) {
   const path = book.path("accounts", name, "statement");
-  const query = { ...period(), currency: book.currency, exact, side: sideFor(book, name), counterAccounts: true };
+  const query = {
+    ...period(),
+    currency: book.currency,
+    exact,
+    side: sideFor(book, name),
+    counterAccounts: true,
+  };
   const { after } = here().fields;
   const page = useLoad((get) =>
     readStatement(get, path, { ...query, after, order: "newest", limit: pageRows }),
@@ -216,7 +222,12 @@ export function Account({ book }: { book: Book }) {
   const balance = useLoad(
     about.value &&
       ((get) =>
-        get<Balance>(book.path("accounts", name, "balance"), { currency, through, knownAt, side: sideFor(book, name) })),
+        get<Balance>(book.path("accounts", name, "balance"), {
+          currency,
+          through,
+          knownAt,
+          side: sideFor(book, name),
+        })),
   );
   const charted = !after;
   const history = useLoad(

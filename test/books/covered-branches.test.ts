@@ -4,9 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { type Books, type Chart, type NewEntry, openBooks } from "../../src/books/index.ts";
+import { createClient } from "../../src/client/index.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { bookLimits } from "../../src/protocol/books/format.ts";
-import { lastRelease, releasedLibrary } from "../releases/modules.ts";
+import { type Library, lastRelease, releasedLibrary } from "../releases/modules.ts";
+import { untilLevel } from "../support/processes/levels.ts";
+import { cleanUp, ServerProcess } from "../support/processes/server.ts";
 import { all, codeOf, line, unchecked } from "./shop.ts";
 
 const chart: Chart = {
@@ -30,16 +33,19 @@ async function ledgerAt(path = ":memory:", levelMax?: number): Promise<Ledger> {
 const open = async (ledger?: Ledger): Promise<Books> =>
   openBooks(ledger ?? (await ledgerAt()), { chart });
 
-/** Lets `before` fill a book at level 8, and returns its ledger after the raise. */
-async function raised(before: (books: Books) => Promise<unknown>): Promise<Ledger> {
+/** Lets `before` fill a book at level 8, and returns the path of its file. */
+async function fileAtLevel8(before: (books: Books) => Promise<unknown>): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "pacioli-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "books.pacioli");
   const old = await ledgerAt(path, 8);
   await before(await open(old));
   await old.close();
-  return ledgerAt(path, 9);
+  return path;
 }
+
+const raised = async (before: (books: Books) => Promise<unknown>): Promise<Ledger> =>
+  ledgerAt(await fileAtLevel8(before), 9);
 
 let keys = 0;
 const post = (books: Books, entry: NewEntry) => books.post(`k${keys++}`, entry);
@@ -250,9 +256,16 @@ test("settings from level 8 keep their meaning until that field is written again
 });
 
 test("the last release's library is bound too, and can read and edit such a name", async () => {
-  const ledger = await raised(withOldSettings);
-  const old = (await releasedLibrary(lastRelease).openBooks(ledger)) as Books;
-  const books = await open(ledger);
+  const { port } = await ServerProcess.start(await fileAtLevel8(withOldSettings));
+  onTestFinished(cleanUp);
+  await untilLevel([port], 9);
+  const connect = (library: Library): Promise<Books> => {
+    const client = library.createClient({ cluster_id: 0n, replica_addresses: [port] });
+    onTestFinished(() => client.destroy());
+    return library.openBooks(client);
+  };
+  const old = await connect(releasedLibrary(lastRelease));
+  const books = await connect({ createClient, openBooks });
   await old.update(acme, { ...(await old.account(acme))!, title: "Acme" });
   expect(await spend(old, `${acme}:card`, 1)).toBe("ok");
   await old.update(acme, { max: "11" });

@@ -1,5 +1,5 @@
 /** The side of guards, and the holds that they count. laws.test.ts has random cases. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import {
   type Books,
   type Expectation,
@@ -7,6 +7,7 @@ import {
   type NewLine,
   openBooks,
 } from "../../src/books/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
 import { codeOf, unchecked } from "./shop.ts";
 
 const chart = {
@@ -184,22 +185,25 @@ test("a capture with the lines of its hold keeps the side of its guard", async (
   expect((await books.entry("capture"))!.expect).toEqual(guards);
 });
 
-test.each([true, false])("a book with strict %s demands a side, but answers a retry", async (strict) => {
-  const books = await openSellers({ strict });
-  const entry = guarded(debit("ada:earnings", 1));
-  await expect(books.post("pay", entry)).rejects.toMatchObject({
-    code: "malformed",
-    message: expect.stringContaining("add side"),
-  });
-  await books.post("pay", guarded(entry.lines![0]!, owed));
-  expect((await books.post("pay", entry)).replayed).toBe(true);
-  const all = { ...debit("ada:earnings", "all"), upTo: "sellers:ada" };
-  expect(await tried(books, { lines: [all] })).toBe("malformed");
-  expect(await tried(books, { lines: [{ ...all, side: "credit" }] })).toBe("ok");
-  const { version } = await books.balance("sellers:ada", "EUR", { side: "credit" });
-  for (const guard of [{ version }, { account: "sellers:ada:earnings", min: "0 EUR" }])
-    expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");
-});
+test.each([true, false])(
+  "a book with strict %s demands a side, but answers a retry",
+  async (strict) => {
+    const books = await openSellers({ strict });
+    const entry = guarded(debit("ada:earnings", 1));
+    await expect(books.post("pay", entry)).rejects.toMatchObject({
+      code: "malformed",
+      message: expect.stringContaining("add side"),
+    });
+    await books.post("pay", guarded(entry.lines![0]!, owed));
+    expect((await books.post("pay", entry)).replayed).toBe(true);
+    const all = { ...debit("ada:earnings", "all"), upTo: "sellers:ada" };
+    expect(await tried(books, { lines: [all] })).toBe("malformed");
+    expect(await tried(books, { lines: [{ ...all, side: "credit" }] })).toBe("ok");
+    const { version } = await books.balance("sellers:ada", "EUR", { side: "credit" });
+    for (const guard of [{ version }, { account: "sellers:ada:earnings", min: "0 EUR" }])
+      expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");
+  },
+);
 
 test("only a guard whose side is unclear is refused", async () => {
   const books = await openSellers({});
@@ -221,7 +225,9 @@ test("a guard that misses a line's branch by letter case is refused, unless its 
     const entry = guarded(line, { ...owed, ...guard });
     await expect(books.post(guard.account, entry)).rejects.toMatchObject({
       code: "malformed",
-      message: expect.stringMatching(`on ${guard.account} .* write ${guard.account.toLowerCase()}$`),
+      message: expect.stringMatching(
+        `on ${guard.account} .* write ${guard.account.toLowerCase()}$`,
+      ),
     });
     await unchecked(books).post(guard.account, entry);
     expect((await books.post(guard.account, entry)).replayed).toBe(true);
@@ -229,4 +235,52 @@ test("a guard that misses a line's branch by letter case is refused, unless its 
   expect(await tried(books, guarded(line, { ...owed, account: "sellers:eve" }))).toBe("ok");
   const both = guarded(line, { ...owed, account: "sellers:Ada" });
   expect(await tried(books, { ...both, lines: [line, credit("Ada:earnings", 1)] })).toBe("ok");
+});
+
+test("letter case counts alike in every script", async () => {
+  const books = await openSellers({});
+  const entry = guarded(debit("οδος:earnings", 1), { ...owed, account: "sellers:ΟΔΟΣ" });
+  await expect(books.post("pay", entry)).rejects.toThrow("write sellers:οδος");
+});
+
+test("a program with an outdated chart never gets the side of the first account", async () => {
+  const ledger = await openLedger(":memory:");
+  onTestFinished(() => ledger.close());
+  const { "sellers:*:earnings": _, "sellers:*:owes": owes, ...others } = chart.accounts;
+  const open = (accounts: object): Promise<Books> =>
+    openBooks(ledger, { chart: { ...chart, accounts } });
+  const knowsNone = await open(others);
+  const knowsDebts = await open({ "sellers:*:owes": owes });
+  const newest = await open(chart.accounts);
+  await newest.post("sale", { lines: [credit("ada:earnings", 10)] });
+  // On the side of her first account, this would be a top-up.
+  const entry = guarded(credit("ada:earnings", 3000), { min: "-200 EUR" });
+  expect(await codeOf(knowsNone.post("more", entry))).toBe("malformed");
+  expect(await codeOf(knowsDebts.post("more", entry))).toBe("expectation_failed");
+  expect(await codeOf(knowsDebts.post("more", entry))).toBe("malformed");
+});
+
+test("a balance and a statement notice that their branch has become mixed", async () => {
+  const ledger = await openLedger(":memory:");
+  onTestFinished(() => ledger.close());
+  const { "sellers:*:earnings": _, ...accounts } = chart.accounts;
+  const open = (): Promise<Books> => openBooks(ledger, { chart: { ...chart, accounts } });
+  const [first, second, third] = [await open(), await open(), await open()];
+  const newest: Books = await openBooks(ledger, { chart });
+  await newest.post("ada", { lines: [debit("ada:owes", 30), credit("ada:earnings", 100)] });
+  expect(await codeOf(first.balance("sellers:ada", "EUR"))).toBe("malformed");
+  expect(await codeOf(second.statement("sellers:ada", "EUR").page())).toBe("malformed");
+  await newest.define({ shared: { "sellers:*": { side: "credit" } } });
+  expect(await third.balance("sellers:ada", "EUR")).toMatchObject({ posted: "70.00 EUR" });
+});
+
+test("a shared side cannot turn guards by coming with accounts of that side", async () => {
+  const { "sellers:*:earnings": _, ...accounts } = chart.accounts;
+  const books: Books = await openBooks(":memory:", { chart: { ...chart, accounts } });
+  onTestFinished(() => books.close());
+  const sharing = (pattern: string, side: "debit" | "credit") =>
+    books.define({ ...chart, shared: { [pattern]: { side } } });
+  await expect(sharing("sellers:*", "credit")).rejects.toThrow('write side: "debit"');
+  await expect(sharing("sellers:*:*", "debit")).rejects.toThrow("a pattern of their own");
+  await sharing("sellers:*", "debit");
 });

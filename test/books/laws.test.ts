@@ -7,9 +7,13 @@
  */
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
-import { unchecked } from "./shop.ts";
-import { channelOf } from "../../src/books/book.ts";
-import { type Books, type NewEntry, openBooks, type Side } from "../../src/books/index.ts";
+import { channelOf, openBook } from "../../src/books/book.ts";
+import {
+  type Books,
+  type NewEntry,
+  type OpenBooksOptions,
+  type Side,
+} from "../../src/books/index.ts";
 import { readSums } from "../../src/books/reads/shared-sums.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { accountTypes, sideOf } from "../../src/protocol/books/account-types.ts";
@@ -103,7 +107,7 @@ function towardsBound({ moves, side, bound }: World): Move[] {
 
 /**
  * Those that can be told from a top-up. Under a minimum, a credit to a liability is a top-up for the program that means
- * the credit side, and a loan for the one that means the debit side. Only `side` or `strict` separates the two.
+ * the credit side, and a loan for the one that means the debit side. Only `side` separates the two.
  */
 function payments(world: World): Move[] {
   const isTopUp = ({ account, debits }: Move) =>
@@ -208,8 +212,18 @@ const largerIsRefusedToo: Law = async (books, world) => {
   }
 };
 
+/** The laws bind the ledger, which also gets the guards of earlier releases. */
+async function openUnchecked(
+  ledger: Ledger,
+  { book = "main", chart }: OpenBooksOptions,
+): Promise<Books> {
+  const books = await openBook(ledger, { book }, undefined, "copying");
+  await books.define(chart!);
+  return books;
+}
+
 /** Returns the error of the first world that breaks the law, or null. */
-async function breach(law: Law, ledger: Ledger, open = openBooks): Promise<unknown> {
+async function breach(law: Law, ledger: Ledger, open = openUnchecked): Promise<unknown> {
   let books = 0;
   const property = fc.asyncProperty(worlds, async (world) => {
     const accounts = Object.fromEntries(
@@ -220,7 +234,7 @@ async function breach(law: Law, ledger: Ledger, open = openBooks): Promise<unkno
       currencies: { EUR: 0 },
       accounts: { ...accounts, bank: { type: "asset" as const } },
     };
-    await law((await open(ledger, { book: `book-${++books}`, chart })) as Books, world);
+    await law(await open(ledger, { book: `book-${++books}`, chart }), world);
   });
   // A ledger holds only so many books, so no world is shrunk.
   const options = { seed: 93, numRuns: isNightly ? 600 : 40, endOnFailure: true };
@@ -459,7 +473,7 @@ test.each([
         },
       };
       const options = { book: `book-${++count}`, chart };
-      const books = unchecked((await openBooks(ledger, options)) as Books);
+      const books = await openUnchecked(ledger, options);
       const firm = new Firm(books, world, clock, byUpdate);
       for (const each of world.history) await firm.live(each);
       await firm.limit();

@@ -178,16 +178,28 @@ const ofTables: Record<string, Check> = {
       data: text(data - 2),
     };
   }),
-  "Entry: # partial reversals": check("too_many_reversals", async (count, books) => {
-    await books.post("order", { lines: [pay("w:a", 5000)] });
-    await postAll(
-      books,
-      times(count, () => ({ reverses: "order", lines: [line("bank", "w:a", "1 JPY")] })),
-    );
-    expect((await books.post("rest", { reverses: "order" })).lines[0]!.amount).toBe(
-      `${5000 - count} JPY`,
-    );
-  }),
+  "Entry: # partial reversals, and 1,100 in all": check(
+    "too_many_reversals",
+    async (count, books) => {
+      await books.post("order", { lines: [pay("w:a", 5000)] });
+      await postAll(
+        books,
+        times(count, () => ({ reverses: "order", lines: [line("bank", "w:a", "1 JPY")] })),
+      );
+      expect((await books.post("rest", { reverses: "order" })).lines[0]!.amount).toBe(
+        `${5000 - count} JPY`,
+      );
+    },
+  ),
+  "Entry: a chain of # reversals, with 4,000 lines": check(
+    "too_many_reversals",
+    async (count, books) => {
+      await books.post(`${count}-0`, { lines });
+      for (let at = 1; at <= count; at += 1)
+        await books.post(`${count}-${at}`, { reverses: `${count}-${at - 1}` });
+    },
+    { says: /too many reversals before or after it/ },
+  ),
   "Report: # columns, and as many for the year before": check("too_large", (count, books) =>
     books.report("income", "JPY", {
       from: "1601-01-01",

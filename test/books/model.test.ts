@@ -1,6 +1,8 @@
 /** Random requests to books on the storage engine, with restarts. The ledger and the library must equal the model. */
 import { expect, test } from "vitest";
 import type { Books, List, Report, ReportKind } from "../../src/books/index.ts";
+import type { BalanceOptions } from "../../src/books/types.ts";
+import { Rules } from "../../src/protocol/books/rules.ts";
 import {
   branchSituations,
   idAt,
@@ -24,8 +26,6 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
 import { firstInCi, nightlyTest, releaseTest, sweep } from "../support/sweeps.ts";
-import { Rules } from "../../src/protocol/books/rules.ts";
-import type { BalanceOptions } from "../../src/books/types.ts";
 import { libraryOn } from "./library.ts";
 import { Rig } from "./rig.ts";
 
@@ -140,7 +140,8 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   // Drawing it would change the seed's workload.
   const side = round % 4 < 2 ? "debit" : "credit";
   const rules = new Rules(book.chart as ConstructorParameters<typeof Rules>[0]);
-  const sharedSide = (name: string) => (rules.hasBothSides(name) && rules.shared.sideOf(name)) || undefined;
+  const sharedSide = (name: string) =>
+    (rules.hasBothSides(name) && rules.shared.sideOf(name)) || undefined;
   const compareBalance = async (name: string, expected: Reports, at?: BalanceOptions) => {
     const balance = books.balance(name, code, at);
     if (rules.isMixed(name)) await expect(balance, name).rejects.toThrow("add side");

@@ -107,7 +107,9 @@ test("a pattern counts on the side of its rule, and needs a stated one if it mix
   expect(await books.balance("customers:*", "USD", { side: "debit" })).toEqual(
     await books.balance("customers", "USD", { side: "debit" }),
   );
-  expect(await books.balance("customers:*", "USD", { side: "debit" })).toMatchObject({ posted: "20.00 USD" });
+  expect(await books.balance("customers:*", "USD", { side: "debit" })).toMatchObject({
+    posted: "20.00 USD",
+  });
 });
 
 test("a misspelt pattern or a wrong bound is refused", async () => {

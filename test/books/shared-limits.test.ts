@@ -2,9 +2,9 @@
 /** The rules of shared limits, one example each, through the library. laws.test.ts tries them in random orders. */
 import { randomUUID } from "node:crypto";
 import { expect, onTestFinished, test } from "vitest";
-import { unchecked } from "./shop.ts";
 import { type ChartPart, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { unchecked } from "./shop.ts";
 
 const accounts = {
   network: { type: "liability" },

@@ -153,18 +153,21 @@ test.each([
   ["sellers:*", "credit", false],
   ["sellers:*", "debit", false],
   ["sellers:*:*", "credit", true],
-] as const)("%s on the %s side is refused, because it would turn guards round: %s", async (pattern, side, turns) => {
-  const { books, warnings } = await open();
-  await books.post("fee", { lines: [line("sellers:bob:owes", "bank", 1)] });
-  await books.post("sale", { lines: [line("bank", "sellers:bob:earnings", 9)] });
-  const part = { shared: { [pattern]: { side } } };
-  if (turns) await expect(books.define(part)).rejects.toThrow("would turn its guards round");
-  else await books.define(part);
-  // An earlier release may have stored it.
-  await unchecked(books).define(part);
-  expect((await books.define(part)).changes).toEqual([]);
-  expect(warnings).toEqual([]);
-});
+] as const)(
+  "%s on the %s side is refused, because it would turn guards round: %s",
+  async (pattern, side, turns) => {
+    const { books, warnings } = await open();
+    await books.post("fee", { lines: [line("sellers:bob:owes", "bank", 1)] });
+    await books.post("sale", { lines: [line("bank", "sellers:bob:earnings", 9)] });
+    const part = { shared: { [pattern]: { side } } };
+    if (turns) await expect(books.define(part)).rejects.toThrow("would turn its guards round");
+    else await books.define(part);
+    // An earlier release may have stored it.
+    await unchecked(books).define(part);
+    expect((await books.define(part)).changes).toEqual([]);
+    expect(warnings).toEqual([]);
+  },
+);
 
 test.each([
   [{ "credit:*": { max: null } }, ["credit:*"]],

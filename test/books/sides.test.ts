@@ -20,7 +20,11 @@ async function openCustomers(): Promise<Books> {
 }
 
 /** Checks that the statement agrees with the balance. */
-async function shown(books: Books, name: string, at: Period & { side?: Side } = {}): Promise<string> {
+async function shown(
+  books: Books,
+  name: string,
+  at: Period & { side?: Side } = {},
+): Promise<string> {
   const { posted, side } = await books.balance(name, "USD", at);
   const { summary, items } = await books.statement(name, "USD", at).page({ limit: 1000 });
   expect([summary!.closing, summary!.side]).toEqual([posted, side]);
@@ -37,7 +41,8 @@ test("a mixed group takes its side from the call or from shared, and never from 
   }
   expect(await shown(books, ines, { side: "debit" })).toBe("-17.00 USD debit");
   await books.define({ shared: { "customers:*": { side: "credit" } } });
-  for (const name of [ines, "customers:tom"]) expect(await shown(books, name)).toBe("17.00 USD credit");
+  for (const name of [ines, "customers:tom"])
+    expect(await shown(books, name)).toBe("17.00 USD credit");
   expect(await books.balance("customers:*", "USD")).toMatchObject({ posted: "34.00 USD" });
   expect(await shown(books, ines, { side: "debit" })).toBe("-17.00 USD debit");
 });

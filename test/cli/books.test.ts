@@ -221,6 +221,7 @@ test("a balance and a statement take a side", async () => {
   expect(await printed("statement", ada, "--side=debit")).toMatch(
     /debits count as positive.*closing balance +-96\.00/s,
   );
+  expect((await command("balance", "*")).error).toContain("add --side=credit if");
 });
 
 test("a mistake gets one sentence and no output", async () => {

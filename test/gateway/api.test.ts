@@ -240,7 +240,10 @@ test("the gateway refuses a misspelt guard, and a dry run names the branches tha
     accounts: { "income:due": { type: "asset" } },
   });
   expect(dryRun.body).toMatchObject({ needSide: ["income"] });
-  const entry = { lines: [line("bank", ada, 100)], expect: [{ account: "wallets:Ada", max: "5 USD" }] };
+  const entry = {
+    lines: [line("bank", ada, 100)],
+    expect: [{ account: "wallets:Ada", max: "5 USD" }],
+  };
   expect((await api.put(`${book}/entries/k`, entry)).outcome).toBe("400 malformed");
 });
 

@@ -34,8 +34,6 @@ import {
 } from "../input.ts";
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
-import { branchesThatNeedSide } from "./lost-sides.ts";
-import { checkSharedSides, patternsThatLoseLimits } from "./shared-changes.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "../writes/change.ts";
 import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";
@@ -50,7 +48,9 @@ import {
 import { addNames, droppedLimits } from "./dropped-limits.ts";
 import { settingsThatMissBelow } from "./exact-settings.ts";
 import type { KnownChart } from "./known-chart.ts";
+import { branchesThatNeedSide } from "./lost-sides.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
+import { checkSharedSides, patternsThatLoseLimits } from "./shared-changes.ts";
 import { checkGroupSides } from "./turned-groups.ts";
 
 export interface DefineHooks {

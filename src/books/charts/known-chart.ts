@@ -11,11 +11,11 @@ import type { Currencies } from "../../protocol/books/decode.ts";
 import { EntryView, expectWords } from "../../protocol/books/entry.ts";
 import { ExpectFlag, expectLayout } from "../../protocol/books/format.ts";
 import { expectMarks } from "../../protocol/books/marks.ts";
-import { textAt } from "../../protocol/books/words.ts";
 import type { ChartRecord } from "../../protocol/books/records.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
+import { textAt } from "../../protocol/books/words.ts";
 import { Zone } from "../calendar.ts";
 
 const entry = new EntryView();

@@ -244,8 +244,10 @@ export async function balance(
   const listed = await reader.list(selection);
   if (listed.totals.firstType === undefined) await selection.check(channel);
   // The read has brought the chart up to date.
-  const side = chart === channel.chart ? expected : (stated ?? selection.side(channel.chart!.rules));
+  const side =
+    chart === channel.chart ? expected : (stated ?? selection.side(channel.chart!.rules));
   if (side === null) throw sideNeeded(account);
-  if (side !== undefined && side !== expected) return balance(channel, account, code, { ...at, side });
+  if (side !== undefined && side !== expected)
+    return balance(channel, account, code, { ...at, side });
   return side === undefined ? (await reader.balanceOf(listed))! : reader.balanceOn(side, listed);
 }

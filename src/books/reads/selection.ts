@@ -66,7 +66,10 @@ function selectPattern(pattern: string, exact: boolean): Selection {
         : overlap(rule, parts);
     });
   const ownType = (rules: Rules): AccountType | undefined =>
-    (Object.hasOwn(rules.inForce, pattern) ? rules.inForce[pattern] : rules.widerThan(pattern)[0]?.rule)?.type;
+    (Object.hasOwn(rules.inForce, pattern)
+      ? rules.inForce[pattern]
+      : rules.widerThan(pattern)[0]?.rule
+    )?.type;
   return {
     prefix: fixedPrefixOf(pattern),
     isSingle: false,

@@ -22,6 +22,7 @@ import { checkOptions, flagOf, isUnder, nameOf, sideNeeded } from "../input.ts";
 import { belongsTo, type Cursor, otherList } from "../reads/cursor.ts";
 import { findEntry } from "../reads/entries.ts";
 import { backwards, isNewestFirst, readPage, type Source } from "../reads/lists.ts";
+import { selectName } from "../reads/selection.ts";
 import {
   addSum,
   checkBranch,
@@ -45,7 +46,6 @@ import type {
   StatementRow,
   StatementSummary,
 } from "../types.ts";
-import { selectName } from "../reads/selection.ts";
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 
@@ -157,7 +157,8 @@ class Statement {
   /** By the call, or else by the chart's `shared`. @throws {Refused} if the name needs one, and has none. */
   private statedSide(): StatementOptions["side"] {
     const { channel, name, options } = this;
-    const side = options.side ?? selectName(name, options.exact ?? false).side(channel.chart!.rules);
+    const side =
+      options.side ?? selectName(name, options.exact ?? false).side(channel.chart!.rules);
     if (side === null) throw sideNeeded(name);
     return side;
   }

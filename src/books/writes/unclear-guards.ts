@@ -26,7 +26,9 @@ function misspeltGuard({ expect }: NullableEntry, { names }: EncodedEntry): Refu
 /** The branches that a bound or an `upTo` limits without a side. */
 function sideless(entry: NullableEntry, { guards, branchLines }: EncodedEntry): readonly string[] {
   if (guards.length + branchLines === 0) return none;
-  const names = guards.filter(({ isBound, hasSide }) => isBound && !hasSide).map(({ name }) => name);
+  const names = guards
+    .filter(({ isBound, hasSide }) => isBound && !hasSide)
+    .map(({ name }) => name);
   for (const { upTo, side } of branchLines === 0 ? none : entry.lines!)
     if (upTo != null && side == null) names.push(upTo.normalize());
   return names;

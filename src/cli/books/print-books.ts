@@ -146,7 +146,9 @@ async function onlyCurrency(
   codes: readonly string[],
   exact: boolean | undefined,
 ): Promise<string> {
-  const balances = await Promise.all(codes.map((code) => books.balance(account, code, { exact, side: "debit" })));
+  const balances = await Promise.all(
+    codes.map((code) => books.balance(account, code, { exact, side: "debit" })),
+  );
   // Nothing has ever touched a name whose version is the beginning of time.
   const used = codes.filter((_, at) => Date.parse(balances[at]!.version) > 0);
   if (used.length > 1)

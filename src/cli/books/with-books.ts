@@ -16,6 +16,9 @@ import { type Action, type BooksValues, canWrite } from "./syntax.ts";
 export const forCommand = (message: string): string =>
   message.replace("with define()", "with 'pacioli books define'");
 
+/** A read takes its side as an option, while an entry has it in its JSON. */
+const forRead = (message: string): string => message.replace(/side: "(\w+)"/g, "--side=$1");
+
 export async function withBooks(
   action: Action,
   values: BooksValues,
@@ -28,7 +31,9 @@ export async function withBooks(
     try {
       await use(await openBook(ledger, { book: values.book, by: values.by }));
     } catch (error) {
-      throw error instanceof Refused ? new CommandError(`${forCommand(error.message)}.`) : error;
+      if (!(error instanceof Refused)) throw error;
+      const message = forCommand(error.message);
+      throw new CommandError(`${canWrite(action) ? message : forRead(message)}.`);
     }
   };
   if (values.file === undefined) return withCluster(values.addresses, values, consequence, over);

@@ -233,7 +233,8 @@ const incoming = money(
 const sideWith = (more: string) =>
   optional(oneOf(["debit", "credit"], `The side that counts as positive. ${more}`));
 export const side = sideWith("Absent for a group without accounts, unless the request states it.");
-const usualSide = "Default: that of the accounts. If they may have both: that in `shared`, or of the name's type, or else it is required.";
+const usualSide =
+  "Default: that of the accounts. If they may have both: that in `shared`, or of the name's type, or else it is required.";
 export const statedSide = sideWith(usualSide);
 const ofGuard =
   "Default: that of a shared branch, or of the name's type, or else of its accounts, if they can have only one.";

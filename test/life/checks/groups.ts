@@ -41,7 +41,9 @@ export async function checkGroups(life: Life): Promise<void> {
     const figures = figuresOf(book, group, currency);
     // The library does not guess the side of a mixed group.
     if (isMixed(group) && figures.endsWith("undefined")) return;
-    const own = isMixed(group) ? { side: figures.endsWith("debit") ? "debit" : "credit" } as const : {};
+    const own = isMixed(group)
+      ? ({ side: figures.endsWith("debit") ? "debit" : "credit" } as const)
+      : {};
     const [{ posted, side }, { summary }] = await Promise.all([
       books.balance(group, currency, own),
       books.statement(group, currency, own).page({ limit: 1 }),

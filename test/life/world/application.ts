@@ -5,15 +5,15 @@
  */
 import { openBook } from "../../../src/books/book.ts";
 import { momentOf } from "../../../src/books/calendar.ts";
-import {
-  type Books,
-  type BooksOptions,
-  type Entry,
-  type Expectation,
-  type NewEntry,
-  type NewLine,
-  type openBooks,
-  type Refused,
+import type {
+  Books,
+  BooksOptions,
+  Entry,
+  Expectation,
+  NewEntry,
+  NewLine,
+  openBooks,
+  Refused,
 } from "../../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
 import { ErrorCodes, type RequestError } from "../../../src/core/request-error.ts";
@@ -68,7 +68,10 @@ export class Application {
   /** @param library - Loads that of its release. */
   constructor(
     readonly name: string,
-    private readonly library = (): Library => ({ createClient, openBooks: openUnchecked as typeof openBooks }),
+    private readonly library = (): Library => ({
+      createClient,
+      openBooks: openUnchecked as typeof openBooks,
+    }),
   ) {}
 
   get client(): ExtendedClient {
