@@ -2,14 +2,15 @@
 import { useState } from "preact/hooks";
 import { limitIn } from "../../src/protocol/books/chart.ts";
 import { limitUnits, unitsOf } from "../amounts.ts";
-import type {
-  Balance,
-  Get,
-  NamedAccount,
-  Page,
-  Query,
-  StatementPage,
-  StatementRow,
+import {
+  type Balance,
+  type Get,
+  type NamedAccount,
+  type Page,
+  Problem,
+  type Query,
+  type StatementPage,
+  type StatementRow,
 } from "../api.ts";
 import { balanceHistory, sideFor } from "../balance-history.ts";
 import type { Book } from "../book.ts";
@@ -186,19 +187,20 @@ function SharedLimit({ book, account }: { book: Book; account: NamedAccount }) {
   );
 }
 
-/** The API shows no settings of any other name. */
-const hasSettings = ({ rules }: Book, name: string): boolean =>
-  rules.of(name) !== null || (rules.shared.sideOf(name) !== null && rules.hasBelow(name));
+/** A group without a type has settings only while it is shared or frozen. */
+const settingsOf = (get: Get, book: Book, name: string): Promise<NamedAccount | null> =>
+  get<NamedAccount>(book.path("accounts", name)).catch((error: unknown) => {
+    if (error instanceof Problem && error.status === 404) return null;
+    throw error;
+  });
 
 /** The highest name above this one that freezes the accounts below it. */
 async function frozenAbove(get: Get, book: Book, name: string): Promise<string | undefined> {
   const above = await Promise.all(
-    Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index))
-      .filter((each) => hasSettings(book, each))
-      .map((each) => get<NamedAccount>(book.path("accounts", each))),
+    Array.from(name.matchAll(/:/g), ({ index }) => settingsOf(get, book, name.slice(0, index))),
   );
   return above.find(
-    ({ frozen, frozenBelow, exact }) => frozenBelow || (frozen && !exact?.includes("frozen")),
+    (each) => each?.frozenBelow || (each?.frozen && !each.exact?.includes("frozen")),
   )?.name;
 }
 
@@ -209,7 +211,7 @@ export function Account({ book }: { book: Book }) {
   const about = useLoad(async (get) => {
     const [names, account, frozenBy] = await Promise.all([
       get<Page<NamedAccount>>(book.path("accounts"), { under: name, limit: 2 }),
-      hasSettings(book, name) ? get<NamedAccount>(book.path("accounts", name)) : null,
+      settingsOf(get, book, name),
       frozenAbove(get, book, name),
     ]);
     return {

@@ -85,6 +85,8 @@ const checks: Readonly<Record<string, readonly Check[]>> = {
     { field: "version", meaning: "accept any version" },
   ],
   "a chart": [{ field: "revision", meaning: "define it without a revision" }],
+  settings: [{ field: "version", meaning: "overwrite newer settings" }],
+  "a query": [tags, text],
   openBooks: [{ field: "book", meaning: 'open the book "main"', inEveryMode: true }],
   define: write,
   post: write,

@@ -256,7 +256,9 @@ test("settings from level 8 keep their meaning until that field is written again
 });
 
 test("the last release's library is bound too, and can read and edit such a name", async () => {
-  const { port } = await ServerProcess.start(await fileAtLevel8(withOldSettings));
+  const { port } = await ServerProcess.start(await fileAtLevel8(withOldSettings), {
+    args: ["--level-max=9"],
+  });
   onTestFinished(cleanUp);
   await untilLevel([port], 9);
   const connect = (library: Library): Promise<Books> => {

@@ -271,7 +271,7 @@ test("a balance and a statement notice that their branch has become mixed", asyn
   expect(await codeOf(first.balance("sellers:ada", "EUR"))).toBe("malformed");
   expect(await codeOf(second.statement("sellers:ada", "EUR").page())).toBe("malformed");
   await newest.define({ shared: { "sellers:*": { side: "credit" } } });
-  expect(await third.balance("sellers:ada", "EUR")).toMatchObject({ posted: "70.00 EUR" });
+  expect(await third.balance("sellers:ada", "EUR")).toMatchObject({ posted: "70 EUR" });
 });
 
 test("a shared side cannot turn guards by coming with accounts of that side", async () => {

@@ -8,12 +8,7 @@
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { channelOf, openBook } from "../../src/books/book.ts";
-import {
-  type Books,
-  type NewEntry,
-  type OpenBooksOptions,
-  type Side,
-} from "../../src/books/index.ts";
+import type { Books, NewEntry, OpenBooksOptions, Side } from "../../src/books/index.ts";
 import { readSums } from "../../src/books/reads/shared-sums.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { accountTypes, sideOf } from "../../src/protocol/books/account-types.ts";

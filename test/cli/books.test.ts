@@ -229,6 +229,8 @@ test("a mistake gets one sentence and no output", async () => {
   const mistakes: [string[], string][] = [
     [["report"], "the actions are"],
     [["statement"], "needs an argument"],
+    [["find", " "], "must not be empty"],
+    [["accounts", " "], "must not be empty"],
     [["statement", "bank"], "choose one with --currency"],
     [["entries", "walets", "--format=csv"], "no account walets"],
     [["entries", "--tag=order"], "NAME=VALUE"],

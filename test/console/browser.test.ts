@@ -254,6 +254,18 @@ test("parts of holds, force and frozen branches show", async () => {
   expect(await follow("wallets:cold")).toContain("Frozen with all below");
 });
 
+test("a group without a type shows its freeze, and a mixed one shows on the debit side", async () => {
+  await odd.define({
+    accounts: { "shops:*:till": { type: "asset" }, "shops:*:card": { type: "liability" } },
+  });
+  await odd.update("shops:rome", { frozen: true });
+  await odd.update("shops:oslo", { frozenBelow: true });
+  expect(await open("account?book=odd&name=shops:rome:till")).toContain("Frozen with shops:rome");
+  expect(await follow("shops:rome")).toMatch(/Debits count as positive Frozen/);
+  expect(await open("account?book=odd&name=shops:oslo")).toContain("Frozen with all below");
+  expect(await open("account?book=odd&name=shops:bern")).not.toContain("Frozen");
+});
+
 test("a branch shows its shared limit beside its balance, also if its name is no account", async () => {
   await odd.define({
     accounts: { "credit:*:card": { type: "asset" } },

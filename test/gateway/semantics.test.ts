@@ -410,7 +410,11 @@ test("with strict, an ambiguous null is refused unless its entry is booked", asy
   for (const query of ["entries?account=", "accounts?under=", "balances?currency=USD&match="])
     expect((await api.get(`${book}/${query}`)).outcome).toBe("400 malformed");
   expect((await api.get(`${book}/entries?account=null`)).body.code).toBe("unknown_account");
-  expect((await api.get(`${book}/search/entries?text=&tags=%7B%7D`)).outcome).toBe("200");
+  const tagged = ["entries?", "accounts?", "search/entries?", "balances?currency=USD&"];
+  const empty = ["search/entries?text=", "search/accounts?text=%20"];
+  for (const query of [...empty, ...tagged.map((list) => `${list}tags=%7B%7D`)])
+    expect((await api.get(`${book}/${query}`)).body.detail, query).toContain("must not be empty");
+  expect((await api.get(`${book}/entries?tag=a=b&tags=%7B%7D`)).outcome).toBe("200");
 });
 
 const shared = { "wallets:*": { side: "credit", max: "1000" } } as const;
@@ -433,6 +437,13 @@ test("a conditional PUT adds a shared limit, and its connection is not idle duri
   });
   const refused = await api.put(`${book}/entries/more`, { lines: pockets.slice(0, 1) });
   expect(refused.body).toMatchObject({ code: "above_maximum", account: ada });
+});
+
+test("the settings of an event can be sent back", async () => {
+  const { api } = await shop();
+  const settings = { frozen: true, max: "5", branch: { frozen: true } };
+  expect((await api.send("PATCH", account, settings)).status).toBe(204);
+  expect((await api.get(account)).body).toMatchObject({ frozen: true, max: "5", exact: ["max"] });
 });
 
 test("an entry renews a shared branch's ETag for reads, and fails no conditional PATCH", async () => {

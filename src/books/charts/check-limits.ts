@@ -132,7 +132,16 @@ function finderOfRuleBelow({
 /** @param part - What the caller gave, with its patterns in their stored spelling. */
 export function checkLimits(before: Rules | undefined, after: Rules, part: ChartPart): void {
   const isRevised = (part.revision ?? 0) > (before?.chart.revision ?? 0);
-  let ruleBelow: ReturnType<typeof finderOfRuleBelow> | undefined;
+  const belowNow = finderOfRuleBelow(after.chart);
+  const belowBefore = before && finderOfRuleBelow(before.chart);
+  /** The limit is new, or it gets its first pattern below. */
+  const newlyUncovered = (place: Place): string | undefined => {
+    const { pattern, field } = place;
+    const below = hasAmount(statedAt(after.chart, place)) ? belowNow(pattern, field) : undefined;
+    if (below === undefined || !hasAmount(statedAt(before?.chart, place))) return below;
+    const isKnown = Object.hasOwn(before!.chart.accounts, below) || belowBefore!(pattern, field);
+    return isKnown ? undefined : below;
+  };
   for (const section of ["accounts", "shared"] as const) {
     for (const pattern of Object.keys(after.chart[section] ?? {})) {
       for (const field of limitFields) {
@@ -145,15 +154,12 @@ export function checkLimits(before: Rules | undefined, after: Rules, part: Chart
             "chart_conflict",
             `${nameOf(place)} needs an amount for ${code}; give it one, as in ${field}: { ${code}: "0" }, or null for no limit`,
           );
-        const isNew =
-          hasAmount(statedAt(after.chart, place)) && !hasAmount(statedAt(before?.chart, place));
-        if (section === "shared" || !isNew || part.accounts?.[pattern]?.exact) continue;
-        ruleBelow ??= finderOfRuleBelow(after.chart);
-        const below = ruleBelow(pattern, field);
+        if (section === "shared" || part.accounts?.[pattern]?.exact) continue;
+        const below = newlyUncovered(place);
         if (below !== undefined)
           throw new Refused(
             "chart_conflict",
-            `${nameOf(place)} would not cover ${below}; to limit their sum, move it to the chart's shared, or add exact: true to limit that account alone`,
+            `${nameOf(place)} would not cover ${below}; to limit their sum, move it to the chart's shared, or add exact: true to the rule of ${pattern} to limit that account alone`,
           );
       }
     }

@@ -46,11 +46,11 @@ import {
   mergedShared,
 } from "./define-shared.ts";
 import { addNames, droppedLimits } from "./dropped-limits.ts";
-import { settingsThatMissBelow } from "./exact-settings.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { branchesThatNeedSide } from "./lost-sides.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { checkSharedSides, patternsThatLoseLimits } from "./shared-changes.ts";
+import { checkOwnLimits, settingsThatMissBelow } from "./stored-settings.ts";
 import { checkGroupSides } from "./turned-groups.ts";
 
 export interface DefineHooks {
@@ -138,6 +138,9 @@ async function merge(
     checkLimits(known?.rules, rules, stated);
     const unlimited = droppedLimits(known?.rules, rules, stated, dryRun);
     if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
+    const added = known === null ? undefined : rules.currencies[known.currencies.length];
+    if (added !== undefined && channel.strictness !== "copying")
+      await checkOwnLimits(channel, added);
     if (dryRun && known !== null) await addNames(channel, unlimited, rules);
     const sharedRemoved = known === null ? [] : patternsThatLoseLimits(known.rules, rules);
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.

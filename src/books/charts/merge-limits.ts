@@ -4,13 +4,14 @@
  * Invariant: a currency is without a limit only where the caller said so. A limit for all currencies that becomes a list
  * therefore stays in it as `"*"`, and currencies that are added later get it (protocol/books/chart-notes.ts).
  */
-import { isObject, type Limit, type LimitPart, limitIn } from "../../protocol/books/chart.ts";
+import { isObject, type Limit, type LimitPart } from "../../protocol/books/chart.ts";
 import {
   fitted,
   type LimitField,
   laterCurrencies,
   limitUnits,
 } from "../../protocol/books/inheritance.ts";
+import { amountIn } from "../../protocol/books/shared.ts";
 
 export interface Currencies {
   readonly decimals: Readonly<Record<string, number>>;
@@ -54,17 +55,23 @@ export function mergedLimit(
   );
 }
 
+/** Whether a currency that is added later would get an amount that was chosen for others. Only zero means the same in all. */
+export const carriesOver = (limit: LimitPart | undefined): boolean =>
+  (limitUnits(amountIn(limit, laterCurrencies)) ?? 0n) !== 0n;
+
 /** Settings can store neither `null` nor `"*"` in a list. A currency that the result lacks has the chart's limit. */
 export function mergedOwnLimit(
   field: LimitField,
-  known: Limit | undefined,
+  known: LimitPart | undefined,
   given: Record<string, string | null>,
   decimals: Currencies["decimals"],
 ): Limit {
-  const all = Object.keys(decimals);
-  const merged = mergedLimit(field, known, given, { decimals, all, added: [] });
-  if (!isObject(merged)) return merged ?? null;
-  const kept = all.flatMap((code) => (limitIn(merged, code) ? [[code, merged[code]]] : []));
+  const isZero = (amount: unknown): amount is string => limitUnits(amount) === 0n;
+  if (isZero(known) && Object.values(given).every(isZero)) return known;
+  const kept = Object.entries(decimals).flatMap(([code, places]) => {
+    const amount = Object.hasOwn(given, code) ? given[code] : amountIn(known, code);
+    return amount == null ? [] : [[code, fitted(amount, places, field)]];
+  });
   return kept.length === 0 ? null : Object.fromEntries(kept);
 }
 
@@ -78,4 +85,15 @@ export function mergedSharedLimit(
   if (typeof known === "string" && Object.values(given).every((amount) => amount === known))
     return known;
   return { ...(isObject(known) ? known : { [laterCurrencies]: known }), ...given };
+}
+
+/** As `mergedSharedLimit`, for `update`. A limit by currency ends what would carry over into later currencies. */
+export function mergedOwnShared(
+  field: LimitField,
+  known: LimitPart | undefined,
+  given: LimitPart | undefined,
+  decimals: Currencies["decimals"],
+): LimitPart | undefined {
+  const isSpelt = isObject(given) && carriesOver(known);
+  return mergedSharedLimit(isSpelt ? mergedOwnLimit(field, known, {}, decimals) : known, given);
 }

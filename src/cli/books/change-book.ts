@@ -3,7 +3,7 @@
  * does not name keeps its value, also within an account's tags and limits, and even if another caller has just set it.
  */
 import { channelOf } from "../../books/book.ts";
-import { mergedOwnLimit, mergedSharedLimit } from "../../books/charts/merge-limits.ts";
+import { mergedOwnLimit, mergedOwnShared } from "../../books/charts/merge-limits.ts";
 import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import { updateWith } from "../../books/writes/change.ts";
@@ -161,10 +161,8 @@ function sharedLimitOf(
   before: LimitPart | undefined,
 ): LimitPart {
   const limits = limitGiven(run, `shared-${side}`);
-  return mergedSharedLimit(
-    before,
-    typeof limits === "string" ? limits : Object.fromEntries(limits),
-  )!;
+  const given = typeof limits === "string" ? limits : Object.fromEntries(limits);
+  return mergedOwnShared(side, before, given, run.chart.currencies)!;
 }
 
 /** It is merged here too, so that the command can show the result. */

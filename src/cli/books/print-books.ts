@@ -1,5 +1,7 @@
 /** The actions of `pacioli books` that only read. Dates and times without a zone are in the book's. */
+
 import type { Books } from "../../books/index.ts";
+import { requireValues } from "../../books/missing.ts";
 import { writeOutput } from "../../formats/output-file.ts";
 import { hledgerText } from "../../formats/sheets/hledger.ts";
 import { generalLedgerSheet, tagListsOf } from "../../formats/sheets/report-sheets.ts";
@@ -85,6 +87,7 @@ export async function printBooks(
       );
     }
     case "find": {
+      requireValues("strict", "a query", { text: name });
       const [amount, second] = values.amount.map(plainAmount);
       if (second !== undefined) throw new CommandError("--amount is given twice; give it once.");
       const search = { ...onAccount(values.account), text: name, amount, tags: tagsOf(values.tag) };
@@ -93,6 +96,7 @@ export async function printBooks(
       );
     }
     case "accounts":
+      requireValues("strict", "a query", { text: name });
       return printScan(books.findAccounts({ text: name }), "accounts", terminal, (found) =>
         print(accountSheet, found),
       );

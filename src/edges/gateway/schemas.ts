@@ -277,6 +277,12 @@ export const Settings = object(
           "Which of the given `frozen`, `min` and `max` bind only the name's own account. Default: none.",
       }),
     ),
+    branch: optional(
+      mapOf(
+        flag("Always true."),
+        "As in the settings of an event: the fields that are not `exact`.",
+      ),
+    ),
   },
   "Settings",
 );

@@ -1,6 +1,7 @@
 /** Searches by words, amounts and balances. One request scans a bounded stretch, and the caller cancels by not asking for the next. */
 import type { TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
+import { requireValues } from "../../books/missing.ts";
 import { book, period, tag, tags, tagsOf, under } from "./book-routes.ts";
 import { limits } from "./limits.ts";
 import { type Route, route } from "./route.ts";
@@ -12,6 +13,12 @@ const description =
 
 const words = (where: string, example: string) =>
   optional(text(`Each word must occur in ${where}. Case and accents do not count.`, example));
+
+/** A text without words would find everything. */
+function worded<Search extends { text?: string }>(search: Search): Search {
+  requireValues("strict", "a query", search);
+  return search;
+}
 
 const scanOf = (item: TSchema, title: string, more: TProperties = {}) =>
   schemas.object(
@@ -55,7 +62,9 @@ export const searchRoutes: readonly Route[] = [
     },
     ({ caller, visit: { signal }, params, query: { after, limit, tag, tags, ...search } }) =>
       caller.read(params.book, (books) =>
-        books.findEntries({ ...search, tags: tagsOf(tag, tags), signal }).page({ after, limit }),
+        books
+          .findEntries({ ...worded(search), tags: tagsOf(tag, tags), signal })
+          .page({ after, limit }),
       ),
   ),
   route(
@@ -73,7 +82,9 @@ export const searchRoutes: readonly Route[] = [
     },
     ({ caller, visit: { signal }, params, query: { after, limit, tag, tags, ...search } }) =>
       caller.read(params.book, (books) =>
-        books.findAccounts({ ...search, tags: tagsOf(tag, tags), signal }).page({ after, limit }),
+        books
+          .findAccounts({ ...worded(search), tags: tagsOf(tag, tags), signal })
+          .page({ after, limit }),
       ),
   ),
   route(

@@ -91,6 +91,8 @@ export interface NewSettings extends Omit<Settings, "min" | "max">, Limits {
   version?: string | undefined;
   /** With `true`, the `frozen`, `min` and `max` of this call bind only the name's own account. A list names some of them. */
   exact?: boolean | readonly BranchField[] | undefined;
+  /** As the settings of a record or event have it. Without `exact`, the fields that it lacks bind only the own account. */
+  branch?: StoredSettings["branch"];
 }
 
 /** Settings as a record has them. */
