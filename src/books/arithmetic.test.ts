@@ -67,6 +67,12 @@ test.each<[() => unknown, string]>([
 test.each([
   ["10.00 USD", [1, 1, 1], "3.34 USD,3.33 USD,3.33 USD"],
   ["-0.05 USD", [1, 2], "-0.02 USD,-0.03 USD"],
+  ["15 USD", [97, 3], "14.55 USD,0.45 USD"],
+  ["15.0 HUF", [97, 3], "14.55 HUF,0.45 HUF"],
+  ["1 IQD", [1, 2], "0.333 IQD,0.667 IQD"],
+  ["1.0000 USD", [1, 2], "0.3333 USD,0.6667 USD"],
+  ["100 points", [97, 3], "97 points,3 points"],
+  ["1.00000000 BTC", [1, 2], "0.33333333 BTC,0.66666667 BTC"],
   ["1 JPY", [0, 1, 1], "0 JPY,1 JPY,0 JPY"],
   ["4.000000000000000000 ETH", [0.1, 0.3], "1.000000000000000000 ETH,3.000000000000000000 ETH"],
   ["7 JPY", [Number.MIN_VALUE, Number.MAX_VALUE, -0], "0 JPY,7 JPY,0 JPY"],
@@ -74,12 +80,25 @@ test.each([
   expect(split(amount, weights).join()).toBe(parts);
 });
 
+test("a split does not guess the decimals of a code that ISO 4217 lacks", () => {
+  for (const amount of ["15 USDC", "1.5 BTC", "15 XAU", "15 usd", "15 US"])
+    expect(() => split(amount, [97, 3]), amount).toThrow("split(amount, weights, 2)");
+});
+
+test("a split uses the decimals that it is given, and never rounds the whole", () => {
+  expect(split("10 points", [1, 2], 0)).toEqual(["3 points", "7 points"]);
+  expect(split("10 HUF", [1, 2], 0)).toEqual(["3 HUF", "7 HUF"]);
+  expect(split("1.0000 USD", [1, 2], 2)).toEqual(["0.33 USD", "0.67 USD"]);
+  expect(() => split("1.50 USD", [1, 2], 0)).toThrow("would have to be rounded");
+  expect(() => split("1 USD", [1, 2], null as never)).toThrow("decimals must be");
+});
+
 test("the parts add up, and each is less than a unit from its share", () => {
   const random = new Prng(1);
   const sum = (values: number[]) => values.reduce((a, b) => a + b);
   for (let units = -100; units < 100; units += 1) {
     const weights = [1, ...Array.from({ length: random.below(6) }, () => random.below(120))];
-    const parts = split(`${units} X`, weights).map(Number.parseFloat);
+    const parts = split(`${units} X`, weights, 0).map(Number.parseFloat);
     expect(sum(parts)).toBe(units);
     expect(
       parts.filter((part, at) => Math.abs(part - (units * weights[at]!) / sum(weights)) >= 1),

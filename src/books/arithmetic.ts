@@ -4,6 +4,7 @@
  */
 
 import { currencyPattern } from "../protocol/books/chart.ts";
+import { usualDecimals } from "../protocol/books/iso-4217.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { moneyText } from "../protocol/books/texts.ts";
 import type { Money } from "../protocol/books/values.ts";
@@ -123,20 +124,27 @@ export function toUnits(amount: Money, decimals: number): bigint {
 /**
  * Divides an amount in proportion to the weights, so that the parts add up to it exactly. Units that are left over go to
  * the largest remainders, and among equal ones to the first.
- * @param amount - The parts have as many decimals as it has: write `"10.00 USD"` to split into cents.
+ * @param decimals - Of the parts. By default the currency's in ISO 4217, or the amount's if it has more.
+ * @throws {Refused} if it would have to round a currency such as `"1.5 BTC"`, whose decimals it cannot know.
  */
 export function split<W extends readonly number[] | [], M extends Money = Money>(
   amount: M,
   weights: W,
+  decimals?: number,
 ): { -readonly [K in keyof W]: MoneyLike<M> } {
-  const exact = exactOf(amount);
+  const { code, decimals: written } = exactOf(amount);
+  const usual = usualDecimals(code, written);
+  const exact = {
+    code,
+    decimals: decimals === undefined ? Math.max(written, usual ?? 0) : decimals,
+  };
   const sound =
     Array.isArray(weights) &&
     [...weights].every((weight) => Number.isFinite(weight) && weight >= 0);
   if (!sound || !weights.some((weight) => weight > 0)) {
     throw malformed("the weights", "numbers from 0 up, one of them above 0", weights);
   }
-  const { units } = exact;
+  const units = toUnits(amount, exact.decimals);
   const sign = units < 0n ? -1n : 1n;
   const shares = wholeWeights(weights);
   const total = shares.reduce((all, share) => all + share);
@@ -145,6 +153,10 @@ export function split<W extends readonly number[] | [], M extends Money = Money>
     rest: (sign * units * share) % total,
   }));
   const left = parts.reduce((rest, part) => rest - part.units, sign * units);
+  if (left > 0n && (decimals ?? usual) === undefined) {
+    const advice = "give those of your chart, as in split(amount, weights, 2)";
+    throw new Refused("malformed", `ISO 4217 has no decimals for ${code}; ${advice}`);
+  }
   const byRest = [...parts].sort((a, b) => Number(b.rest - a.rest));
   for (const part of byRest.slice(0, Number(left))) part.units += 1n;
   return parts.map((part) => moneyText(sign * part.units, exact)) as {

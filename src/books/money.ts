@@ -58,7 +58,7 @@ export function amountOf(
   if (fraction.length > currency.decimals) {
     throw new Refused(
       "malformed",
-      `${what} ${money} has more decimals than ${code}, which has ${currency.decimals}`,
+      `${what} ${money} has more decimals than ${code}, which has ${currency.decimals}; round it, or if it comes from split, write split(amount, weights, ${currency.decimals})`,
     );
   }
   const units = BigInt(whole + fraction.padEnd(currency.decimals, "0"));

@@ -69,6 +69,22 @@ test("a proposed chart has the file's currencies and titles, and guesses no type
   expect((await command("define", json, "--dry-run")).out).toBe("would not change the book main\n");
 });
 
+test("a proposed chart has the decimals of ISO 4217, and guesses none for other codes", async () => {
+  const { csv, json, command } = newFirm();
+  const rows = ["15 HUF", "15 IQD", "15 JPY", "15 VED", "1.5 BTC", "1.500000 USDC"].map(
+    (amount) => `2024-03-01,Assets:Bank,Equity:Capital,${amount}\n`,
+  );
+  writeFileSync(csv, `Date,Debit,Credit,Amount\n${rows.join("")}`);
+  const { out } = await command("import", `--write-chart=${json}`, csv);
+  expect(out).toContain('replace each "?" with the decimals of that currency,');
+  const { currencies } = JSON.parse(readFileSync(json, "utf8"));
+  expect(currencies).toEqual({ HUF: 2, IQD: 3, JPY: 0, VED: 2, BTC: "?", USDC: 6 });
+  expect(await command("define", json)).toMatchObject({
+    code: 1,
+    error: expect.stringMatching(/BTC.*decimals|decimals.*BTC/),
+  });
+});
+
 nightlyTest("a book's own exports book nothing in it, and its balances in another", async () => {
   const { file, csv, json, command } = newFirm();
   const books = await openBooks(file);

@@ -149,9 +149,12 @@ async function writeChart(
   );
   const text = `{\n  "zone": ${jsonLine(zone)},\n  "currencies": ${jsonLine(currencies)},\n  "accounts": {${lines.join(",")}\n  }\n}\n`;
   await writeOutput(userPath(path), (file) => file.append(Buffer.from(text)));
-  const task = Object.values(accounts).some(({ type }) => type === "?")
-    ? 'replace each "?" with asset, liability, equity, income or expense'
-    : "check it";
+  const open = [
+    Object.values(currencies).includes("?") && "the decimals of that currency",
+    Object.values(accounts).some(({ type }) => type === "?") &&
+      "asset, liability, equity, income or expense",
+  ].filter(Boolean);
+  const task = open.length > 0 ? `replace each "?" with ${open.join(", or with ")}` : "check it";
   return `wrote '${path}' and booked nothing; ${task}, then give it to 'pacioli books define'`;
 }
 

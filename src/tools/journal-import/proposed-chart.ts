@@ -1,16 +1,18 @@
 /**
- * Proposes the currencies and accounts that a book lacks for a journal. A type can never be changed, so it is filled in
- * only where the file states it. Elsewhere it is "?", which `define` refuses.
+ * Proposes the currencies and accounts that a book lacks for a journal. Types and decimals can never be changed, so they
+ * are filled in only where the file or ISO 4217 states them. Elsewhere they are "?", which `define` refuses.
  */
 import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import type { AccountType } from "../../protocol/books/account-types.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
+import { usualDecimals } from "../../protocol/books/iso-4217.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { JournalFile } from "./journal-file.ts";
 import type { FileAccount } from "./posting.ts";
 
-export interface ProposedChart extends Pick<Chart, "zone" | "currencies"> {
+export interface ProposedChart extends Pick<Chart, "zone"> {
+  currencies: Record<string, number | "?">;
   accounts: Record<string, { type: AccountType | "?"; title?: string }>;
 }
 
@@ -25,21 +27,29 @@ const typeWords: [AccountType, RegExp][] = [
 const typeOf = (word: string): AccountType | undefined =>
   typeWords.find(([, words]) => words.test(word))?.[0];
 
-function usualDecimals(currency: string): number {
-  if (!/^[A-Z]{3}$/.test(currency)) return 0;
-  return new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions()
-    .maximumFractionDigits!;
-}
-
-/** The book's currencies and the file's. A new one has its usual decimals, or more if the file needs them. */
+/**
+ * The book's currencies and the file's. A new one has its usual decimals, or more if the file needs them.
+ * `open` has those without usual decimals. Theirs only suffice to read this file.
+ */
 export async function proposeCurrencies(
   file: JournalFile,
   known: Chart["currencies"],
   rules: ValueRules,
-): Promise<Chart["currencies"]> {
+): Promise<{ currencies: Chart["currencies"]; open: string[] }> {
   const decimals = new Map(Object.entries(known));
-  if (rules.currency !== undefined && !decimals.has(rules.currency))
-    decimals.set(rules.currency, usualDecimals(rules.currency));
+  const stated = new Set(decimals.keys());
+  const widen = (code: string, fraction: string): void => {
+    if (Object.hasOwn(known, code)) return;
+    const usual = usualDecimals(code, fraction.length);
+    if (usual !== undefined) stated.add(code);
+    const needed = Math.max(
+      decimals.get(code) ?? 0,
+      usual ?? 0,
+      fraction.replace(/0+$/, "").length,
+    );
+    decimals.set(code, Math.min(needed, bookLimits.decimals));
+  };
+  if (rules.currency !== undefined) widen(rules.currency, "");
   const own = new AmountReader(
     { currencies: Object.fromEntries(decimals) },
     { ...rules, positive: "debit" },
@@ -57,16 +67,19 @@ export async function proposeCurrencies(
     const unit = currency || digits.unit;
     if (!codes.has(unit)) codes.set(unit, codeOf(unit));
     const code = codes.get(unit);
-    if (code === undefined || Object.hasOwn(known, code)) return;
-    const needed = Math.min(digits.fraction.replace(/0+$/, "").length, bookLimits.decimals);
-    decimals.set(code, Math.max(decimals.get(code) ?? usualDecimals(code), needed));
+    if (code !== undefined) widen(code, digits.fraction);
   };
   await file.read((row) => file.eachAmount(row, own.observe.bind(own)));
   await file.read((row) => file.eachAmount(row, note));
-  return Object.fromEntries(decimals);
+  const open = [...decimals.keys()].filter((code) => !stated.has(code));
+  return { currencies: Object.fromEntries(decimals), open };
 }
 
-export function proposeChart(chart: Chart, accounts: readonly FileAccount[]): ProposedChart {
+export function proposeChart(
+  chart: Chart,
+  open: readonly string[],
+  accounts: readonly FileAccount[],
+): ProposedChart {
   const rules = new Rules(chart);
   const proposed = new Map<string, ProposedChart["accounts"][string]>();
   for (const account of accounts) {
@@ -79,6 +92,7 @@ export function proposeChart(chart: Chart, accounts: readonly FileAccount[]): Pr
     if (title !== "" && title !== parts.at(-1)) proposed.set(name, { type, title });
     else proposed.set(parts.length > 1 && type === ofBranch ? `${parts[0]}:*` : name, { type });
   }
-  const { zone, currencies } = chart;
-  return { zone, currencies, accounts: Object.fromEntries(proposed) };
+  const currencies: ProposedChart["currencies"] = { ...chart.currencies };
+  for (const code of open) currencies[code] = "?";
+  return { zone: chart.zone, currencies, accounts: Object.fromEntries(proposed) };
 }
