@@ -3,6 +3,8 @@
  * Times and offsets are in milliseconds, and offsets are positive east of Greenwich.
  */
 
+import { isZoneAbbreviation } from "../protocol/books/chart.ts";
+
 const hourMs = 3_600_000;
 export const dayMs = 24 * hourMs;
 
@@ -59,8 +61,12 @@ export function readZone(name: string): Zone | undefined {
   if (offset !== undefined) return new Zone(name, () => offset);
   if (name === "local")
     return new Zone("the local zone", (ms) => -60_000 * new Date(ms).getTimezoneOffset());
-  // The database also accepts abbreviations, and takes BST for Bangladesh.
-  if (!name.includes("/")) return undefined;
+  return isZoneAbbreviation(name) ? undefined : zoneOfChart({ zone: name });
+}
+
+/** A stored chart may have an abbreviation, which keeps the meaning that the library gives it. */
+export function zoneOfChart({ zone: name }: { readonly zone: string }): Zone | undefined {
+  if (name === utc.name) return utc;
   try {
     const format = new Intl.DateTimeFormat("en-US", { timeZone: name, timeZoneName: "longOffset" });
     return new Zone(name, (ms) => readOffset(format.formatToParts(ms).at(-1)!.value)!);

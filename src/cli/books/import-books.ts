@@ -150,6 +150,7 @@ async function writeChart(
   const text = `{\n  "zone": ${jsonLine(zone)},\n  "currencies": ${jsonLine(currencies)},\n  "accounts": {${lines.join(",")}\n  }\n}\n`;
   await writeOutput(userPath(path), (file) => file.append(Buffer.from(text)));
   const open = [
+    zone === "?" && "a time zone such as Europe/London",
     Object.values(currencies).includes("?") && "the decimals of that currency",
     Object.values(accounts).some(({ type }) => type === "?") &&
       "asset, liability, equity, income or expense",

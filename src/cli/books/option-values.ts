@@ -2,7 +2,7 @@
 import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { formatTimestamp, readDay, TimeError } from "../../formats/timestamps.ts";
-import { readZone } from "../../formats/zones.ts";
+import { zoneOfChart } from "../../formats/zones.ts";
 import { CommandError } from "../command-error.ts";
 import { timeOf } from "../time-options.ts";
 import type { BooksValues } from "./syntax.ts";
@@ -19,7 +19,7 @@ export function dayOption(
   option: "from" | "through" | "date",
 ): Day | undefined {
   try {
-    return values[option] && readDay(values[option], { zone: readZone(chart.zone) });
+    return values[option] && readDay(values[option], { zone: zoneOfChart(chart) });
   } catch (error) {
     if (!(error instanceof TimeError)) throw error;
     throw new CommandError(
@@ -29,7 +29,7 @@ export function dayOption(
 }
 
 export function periodOf(run: BookRun): Period {
-  const zone = readZone(run.chart.zone);
+  const zone = zoneOfChart(run.chart);
   const time = run.values["known-at"];
   const knownAt = time && formatTimestamp(timeOf("known-at", time, { zone, isEnd: true }));
   return { from: dayOption(run, "from"), through: dayOption(run, "through"), knownAt };

@@ -5,7 +5,7 @@ import type { Day } from "../../protocol/books/values.ts";
 import { weekdayFirst } from "../date-languages.ts";
 import { CellError, shown } from "../tables/table.ts";
 import { readDay, TimeError, type TimeRules } from "../timestamps.ts";
-import { readZone } from "../zones.ts";
+import { zoneOfChart } from "../zones.ts";
 import { DateSpelling, UnknownWords } from "./date-spelling.ts";
 import { ifReadable } from "./journal-values.ts";
 import { firstDayFor, withYear, type YearRules } from "./missing-year.ts";
@@ -100,7 +100,7 @@ export function dateReader(
   chart: Pick<Chart, "zone">,
   rules: DateRules,
 ): (date: string) => Day {
-  const zone = readZone(chart.zone);
+  const zone = zoneOfChart(chart);
   const usual = areCompact(written) ? separated : String;
   const open = written.filter((text) => !isoDate.test(text)).map(usual);
   const texts = [...new Set(open)];
@@ -187,7 +187,7 @@ export function* otherDaysOf(
   chart: Pick<Chart, "zone">,
   rules: DateRules,
 ): Generator<[read: Day, other: string]> {
-  const zone = readZone(chart.zone);
+  const zone = zoneOfChart(chart);
   const spelling = new DateSpelling(rules.dateLanguage);
   const seen = new Set<string>();
   for (const text of written) {

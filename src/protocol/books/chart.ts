@@ -244,6 +244,13 @@ function sharedFault(shared: unknown, currencies: Chart["currencies"]): Fault {
   return `the patterns in shared may have ${bookLimits.sharedDepths} different numbers of parts`;
 }
 
+/**
+ * Names that `Intl` takes for a place that the writer may not mean: `BST` for Dhaka, or `EST` for Panama, which has no summer
+ * time. Stored charts may have them, so they are no fault of a chart.
+ */
+export const isZoneAbbreviation = (name: string): boolean =>
+  /^(?!utc$|gmt$)[a-z]{3}$|^[^/]*\d[^/]*$|^systemv\//i.test(name);
+
 export const chartFields = ["zone", "currencies", "accounts", "shared"];
 
 /** Of a chart as the ledger reads it: without chart-notes.ts. */

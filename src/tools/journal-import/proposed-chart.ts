@@ -4,7 +4,7 @@
  */
 import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import type { AccountType } from "../../protocol/books/account-types.ts";
-import type { Chart } from "../../protocol/books/chart.ts";
+import { type Chart, isZoneAbbreviation } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { usualDecimals } from "../../protocol/books/iso-4217.ts";
 import { Rules } from "../../protocol/books/rules.ts";
@@ -26,6 +26,12 @@ const typeWords: [AccountType, RegExp][] = [
 
 const typeOf = (word: string): AccountType | undefined =>
   typeWords.find(([, words]) => words.test(word))?.[0];
+
+/** This machine's zone. With `TZ=BST`, Node.js would report Dhaka. */
+export function proposeZone(): string {
+  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
+  return [zone, process.env["TZ"] ?? ""].some(isZoneAbbreviation) ? "?" : zone;
+}
 
 /**
  * The book's currencies and the file's. A new one has its usual decimals, or more if the file needs them.
