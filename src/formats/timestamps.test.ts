@@ -81,7 +81,8 @@ test.each([
 test("no zone is assumed, and an abbreviation is no --zone", () => {
   for (const text of ["2026-12-20", "2026-12-20 10:00"])
     expect(() => readTime(text)).toThrow("--zone");
-  for (const name of ["BST", "EST5EDT", "SystemV/AST4", "Europe/Nowhere", "+25"]) expect(readZone(name)).toBeUndefined();
+  for (const name of ["BST", "EST5EDT", "SystemV/AST4", "Europe/Nowhere", "+25"])
+    expect(readZone(name)).toBeUndefined();
 });
 
 test("every printed timestamp is read back", () => {

@@ -134,9 +134,9 @@ test("imports once after a dry run, and exports without overwriting", async () =
     saved("part.json", '{ "accounts": { "rent": { "type": "expense" } } }'),
     book,
   );
-  expect(await printed("import", file, book, "--dry-run")).toMatch(/\nwould book 1 of 1 rows\n$/);
-  expect(await printed("import", file, book)).toBe("booked 1 of 1 rows\n");
-  expect(await printed("import", file, book)).toBe("booked 0 of 1 rows; 1 booked earlier\n");
+  expect(await printed("import", file, book, "--dry-run")).toMatch(/\nwould book 1 of 1 row\n$/);
+  expect(await printed("import", file, book)).toBe("booked 1 of 1 row\n");
+  expect(await printed("import", file, book)).toBe("booked 0 of 1 row; 1 booked earlier\n");
   const journal = join(folder, "other.journal");
   await printed("export", journal, book);
   expect((await command("export", journal)).code).toBe(1);
@@ -156,7 +156,7 @@ test("next month's rent is booked with a notice, unless --refuse-similar stops i
   });
   expect(await command("import", rent(2), book)).toEqual({
     code: 0,
-    out: "booked 1 of 1 rows\n",
+    out: "booked 1 of 1 row\n",
     error: expect.stringMatching(/line 2: it resembles csv-/),
   });
 });

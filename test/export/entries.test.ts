@@ -119,7 +119,7 @@ test("the round trip keeps books, and a second run adds nothing", async () => {
   });
   command.push(`--books=${files.books}`);
   expect(await pacioliHere(command)).toMatchObject({
-    stdout: "imported 2 accounts and 1 transfers, and 10 entries of books; all balances match\n",
+    stdout: "imported 2 accounts and 1 transfer, and 10 entries of books; all balances match\n",
     stderr: expect.stringMatching(/new recorded times[^\n]*\n$/),
   });
   const client = createClient({ cluster_id: 0n, replica_addresses: [port] });

@@ -42,7 +42,7 @@ test("every spelling of a file has the same entries", async () => {
     [Buffer.from(sample.replaceAll("€", "\x80"), "latin1"), { encoding: "windows-1252" }],
     [
       sample.replace(header, "Date,Debit Account,Credit Account,Amount (USD),Description\n"),
-      { currency: "JPY" },
+      { currency: undefined },
     ],
     [sample.replace(/^(?=.)/gm, "#1,"), { skipUnknownColumns: true }],
     [spelt("01.02.2024", "29.02.2024", "1.234", "3,5")],
@@ -86,11 +86,8 @@ test("a file that has grown books its new rows, and one that was edited says so"
   const edited = header + wire.replace("1234", "1243");
   // With another key, a later version would book every file again.
   const key = "csv-9UTa7LSqYFjsoph542tL-1";
-  expect(await load(books, edited, { refuseSimilar: true })).toMatchObject({
-    booked: 0,
-    absent: [key],
-  });
-  expect(await load(books, edited)).toMatchObject({ booked: 1, absent: [key] });
+  expect(await load(books, edited)).toMatchObject({ booked: 0, absent: [key] });
+  expect(await load(books, edited, { bookSimilar: true })).toMatchObject({ booked: 1 });
   await books.post("correction", { reverses: key });
   expect(await load(books, edited)).toMatchObject({ booked: 0, absent: [] });
 });

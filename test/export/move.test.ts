@@ -454,11 +454,11 @@ test("--check fails before --finish, and until later records of the old cluster 
   expect(await status()).not.toContain("unfinished");
   expect(await status("--json")).toContain('"copyUnfinished": false');
   expect(await check()).toBe(
-    "0 equal on both sides: 2 accounts, and 1 transfers and expiries\n" +
+    "0 equal on both sides: 2 accounts, and 1 transfer or expiry\n" +
       "the new cluster has every account and transfer of the old one\n",
   );
   await send(target, [move(2n, 1n, 2n, 5n)]);
-  const ownTransfer = /^0 .*only in the new cluster: 0 later accounts, and 1 later transfers/s;
+  const ownTransfer = /^0 .*only in the new cluster: 0 later accounts, and 1 later transfer\b/s;
   expect(await check()).toMatch(ownTransfer);
 
   await open(source, [makeAccount(3n)]);
@@ -524,7 +524,7 @@ nightlyTest(
     const { port } = relay.address() as AddressInfo;
     const command = ["move", `--from=${port}`, `--addresses=${to}`];
     const first = await pacioliHere(command);
-    expect(first.stdout, first.stderr).toContain("copied 2 accounts, and 1 transfers");
+    expect(first.stdout, first.stderr).toContain("copied 2 accounts, and 1 transfer or expiry");
     const last = await pacioliHere([...command, ...first.stdout.match(/--\S+/g)!]);
     expect(last.stdout, last.stderr).toContain("the move is finished");
     expect(await pacioliHere(["export", `--addresses=${port}`, newPath("csv")])).toMatchObject({

@@ -128,17 +128,6 @@ test.each<[string, string[], ImportOptions]>([
     { dateLanguage: "pl" },
   ],
   ["an English rent", ["3 Jun 2025;5;Rent", "3 Jan 2025;5;Rent"], {}],
-  [
-    "sales of one day",
-    ["2025-03-14;12.00;Sale", "2025-03-14;120.00;Sale|2025-03-14;1,500;Sale"],
-    {},
-  ],
-  ...[{}, { words: ["INR=x"] }].map((words): [string, string[], ImportOptions] => [
-    "a sale that no other reading gives",
-    ["2025-03-14;100.00;Sale|2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale|2025-03-14;10;Sale"],
-    { decimalMark: "point", ...words },
-  ]),
-  ["a sale in rupees", ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale"], {}],
   ["February after March", ["02/03/2025;5;Fee", "03/02/2025;5;Fee|17/02/2025;5;Fee"], dmy],
   [
     "a monthly fee of February after March",
@@ -150,6 +139,17 @@ test.each<[string, string[], ImportOptions]>([
 });
 
 const point = { decimalMark: "point" } as const;
+
+test.each<[string, string, ImportOptions]>([
+  ["2025-03-14;12.00;Sale", "2025-03-14;120.00;Sale|2025-03-14;1,500;Sale", {}],
+  ["2025-03-14;100.00;Sale", "2025-03-14;1,000;Sale", point],
+  ["2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale", { ...point, words: ["INR=x"] }],
+  ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale", {}],
+])("after %s, %s may be a correction, but is no other reading", async (first, second, options) => {
+  await load(first, options);
+  const { booked, problems } = await load(second, options);
+  expect([booked, problems[0]!.message.includes("another reading")]).toEqual([0, false]);
+});
 
 test.each<[string, string, ImportOptions, boolean]>([
   ["02/01/2025;5;Rent|15/01/2025;1;a", "01/02/2025;5;Rent|15/02/2025;2;b", dmy, true],

@@ -130,7 +130,7 @@ test("each refusal of a column names the option that gets past it", async () => 
     );
   }
   expect(await dryRun(...files, ...options)).toMatch(
-    /^0 checked 2 accounts and 1 transfers.*left out: 'name'/s,
+    /^0 checked 2 accounts and 1 transfer\b.*left out: 'name'/s,
   );
 });
 

@@ -106,7 +106,7 @@ VE|7|20240315|sales|F1|Sale|1 200,00|C`,
 2024-03-15,sales,0,1200,0,7,Sale
 ,'Total',1200,1200,0,,`,
     { voucher: "7" },
-    { currency: "JPY" },
+    { currency: undefined },
   ],
   [
     "a heading row and names of its own",
@@ -212,7 +212,7 @@ test("what could change money is named, and nothing is booked", async () => {
     expect(message, content.slice(0, 500)).toContain(text);
   }
   expect(await all(books.entries())).toEqual([]);
-  await load(books, paired("Currency Code"), { skipUnknownColumns: true });
+  await load(books, paired("Currency Code"), { skipUnknownColumns: true, currency: undefined });
   expect((await books.balance("fees", "JPY")).posted).toBe("9000 JPY");
 });
 
@@ -381,7 +381,7 @@ test("a file stops if it has most of the lacking entries with other accounts, bu
     booked: 0,
     problems: [{ line: 2 }, { line: 3 }],
   });
-  expect(await load(books, days("till", 1), { dryRun: true })).toMatchObject({ problems: [] });
+  expect(await load(books, days("till", 1))).toMatchObject({ problems: [{ line: 2 }] });
   expect(await load(books, days("till", 1, 3))).toMatchObject({ booked: 2 });
 });
 

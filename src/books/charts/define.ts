@@ -7,7 +7,13 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { levelLatest } from "../../core/format-level.ts";
-import { type Chart, chartFields, isObject, isZoneAbbreviation, type Rule } from "../../protocol/books/chart.ts";
+import {
+  type Chart,
+  chartFields,
+  isObject,
+  isZoneAbbreviation,
+  type Rule,
+} from "../../protocol/books/chart.ts";
 import { chartJson, notedChartFault, revisionFault } from "../../protocol/books/chart-notes.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
@@ -249,7 +255,11 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
   );
   refuseFault(notedChartFault({ ...chart, shared }));
   if (chart.zone !== known?.zone && isZoneAbbreviation(chart.zone))
-    throw malformed("zone", '"UTC" or the IANA name of a place, such as "Europe/London"', chart.zone);
+    throw malformed(
+      "zone",
+      '"UTC" or the IANA name of a place, such as "Europe/London"',
+      chart.zone,
+    );
   new Zone(chart.zone); // The ledger cannot check it.
   const { zone, currencies, accounts, inherit, fiscalYearStart } = chart;
   return {

@@ -4,7 +4,7 @@ import type { Books } from "../../books/index.ts";
 import { refuseExisting, writeOutput } from "../../formats/output-file.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { shown } from "../../formats/tables/table.ts";
-import { formatCount, formatTable } from "../../formats/terminal/output.ts";
+import { countOf, formatCount, formatTable } from "../../formats/terminal/output.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import {
   type ImportOptions,
@@ -22,10 +22,8 @@ import { forCommand } from "./with-books.ts";
 
 const listedMax = 20;
 
-const entriesText = (count: number): string =>
-  `${formatCount(count)} ${count === 1 ? "entry" : "entries"}`;
 const rowsText = (count: number, { rows }: ImportResult): string =>
-  `${formatCount(count)} of ${formatCount(rows)} rows`;
+  `${formatCount(count)} of ${countOf(rows, "row")}`;
 const moreText = ({ length }: readonly unknown[]): string =>
   `and ${formatCount(length - listedMax)} more (--json lists all)`;
 
@@ -116,23 +114,22 @@ function* remarks(
 
 function refusal(result: ImportResult): CommandError {
   const { problems, booked, layout } = result;
-  const { length } = problems;
   const what =
     layout === "two-accounts"
       ? `refused ${rowsText(new Set(problems.map(({ line }) => line)).size, result)}`
-      : `found ${formatCount(length)} problem${length === 1 ? "" : "s"}`;
+      : `found ${countOf(problems.length, "problem")}`;
   const hint = problems.some(({ code }) => code === "unknown_account")
     ? " --write-chart=chart.json proposes the missing accounts."
     : "";
-  const areDoubts = problems.every(({ code }) => /^(?:changed|memo_changed|repeated)$/.test(code));
   return new CommandError(
-    `${what} and booked ${booked === 0 ? "nothing" : rowsText(booked, result)}; correct that and import the file again${areDoubts ? ", or add --book-similar to book the rows anyway" : ""}.${hint}`,
+    `${what} and booked ${booked === 0 ? "nothing" : rowsText(booked, result)}; correct that and import the file again.${hint}`,
   );
 }
 
 function outcome(result: ImportResult, isDry: boolean): string {
   const { rows, existing, entries, layout, notices } = result;
-  const as = layout === "one-account" && entries > 0 ? ` as ${entriesText(entries)}` : "";
+  const as =
+    layout === "one-account" && entries > 0 ? ` as ${countOf(entries, "entry", "entries")}` : "";
   const earlier = existing === 0 ? "" : `; ${formatCount(existing)} booked earlier`;
   const skipped = notices.filter(({ code }) => code === "skipped").length;
   const left = skipped === 0 ? "" : `; ${formatCount(skipped)} more left out`;

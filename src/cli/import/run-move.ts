@@ -1,7 +1,7 @@
 /** Runs `pacioli move`: connects to both clusters, makes one pass, and says what was compared and what comes next. */
 import { lookup } from "node:dns/promises";
 import type { ExtendedClient } from "../../client/client.ts";
-import { formatCount } from "../../formats/terminal/output.ts";
+import { countOf, formatCount } from "../../formats/terminal/output.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { formatTimestamp } from "../../formats/timestamps.ts";
 import { checkMove } from "../../tools/copy/move/check.ts";
@@ -87,7 +87,7 @@ async function check(sides: Sides, run: Run, terminal: Terminal): Promise<void> 
   terminal.out(equalLine(checked.compared, compareSince));
   if (accounts + transfers > 0) {
     terminal.out(
-      `only in the new cluster: ${formatCount(accounts)} later accounts, and ${formatCount(transfers)} later transfers\n`,
+      `only in the new cluster: ${countOf(accounts, "later account")}, and ${countOf(transfers, "later transfer")}\n`,
     );
   }
   terminal.out("the new cluster has every account and transfer of the old one\n");
@@ -142,5 +142,5 @@ function equalLine(compared: Counts, compareSince: bigint): string {
 }
 
 function counts({ accounts, transfers }: Counts): string {
-  return `${formatCount(accounts)} accounts, and ${formatCount(transfers)} transfers and expiries`;
+  return `${countOf(accounts, "account")}, and ${countOf(transfers, "transfer or expiry", "transfers and expiries")}`;
 }

@@ -1,6 +1,6 @@
 /** Numbers and tables as the commands print them. */
 
-export { formatCount } from "../../core/count-text.ts";
+export { countOf, formatCount } from "../../core/count-text.ts";
 
 /** Three or more significant digits and a unit that suits. */
 export function formatMilliseconds(milliseconds: number): string {

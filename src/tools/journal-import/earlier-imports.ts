@@ -4,6 +4,9 @@
  * that entry is reversed. If it could as well be a payment that recurs, it is booked with a notice, because scripts
  * import such files month by month. `refuseSimilar` refuses those too.
  *
+ * Equal vouchers of two journals have one key. So a day on which the file and the book each have something that the other
+ * lacks is refused too, if they also share a voucher.
+ *
  * Invariant: a voucher counts as booked only if an entry has its date, accounts and amounts. Resemblance only refuses.
  */
 import type { Books } from "../../books/types.ts";
@@ -11,7 +14,7 @@ import { shown } from "../../formats/tables/table.ts";
 import { dayMs } from "../../formats/zones.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
-import type { Day, Entry, Line } from "../../protocol/books/values.ts";
+import type { Day, Entry, Line, Moment } from "../../protocol/books/values.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
 import { differences, type Facts, factsOf } from "./likeness.ts";
 import { Lookalikes } from "./lookalikes.ts";
@@ -19,6 +22,7 @@ import { OtherReadings } from "./other-readings.ts";
 import type { Journal } from "./read-journal.ts";
 import { type Standing, standingOf } from "./standing.ts";
 import {
+  append,
   batchesOf,
   type EntryMaker,
   isNumber,
@@ -42,6 +46,7 @@ type Keyed = Pick<Standing, "key" | "date" | "toReverse">;
 interface Unmatched extends Facts {
   readonly key: string;
   readonly toReverse: string | undefined;
+  readonly recorded: Moment;
   readonly isReversed: boolean;
   /** Within the file's dates. */
   readonly isInside: boolean;
@@ -55,13 +60,16 @@ const nearDays = 92;
 const searchDays = 366;
 /** Of equal candidates, so many are tried for a voucher. It keeps the work linear. */
 const triesMax = 50;
+/** Two journals do not share so many vouchers in a row by chance, and an interrupted import leaves more. */
+const resumedMin = 100;
 
 const sameMoney: Fields = ["date", "accounts", "amounts"];
 const allButDate: Fields = ["accounts", "amounts", "memo", "label"];
+const allButAmounts: Fields = ["date", "accounts", "memo"];
 const allButAccounts: Fields = ["date", "figures", "memo"];
 /** What stays the same if one thing is corrected. */
 const afterOneChange: readonly Fields[] = [
-  ["date", "accounts", "memo"],
+  allButAmounts,
   allButAccounts,
   ["accounts", "amounts", "memo"],
 ];
@@ -100,6 +108,10 @@ export class EarlierImports {
   private readonly claims = new Map<string, number>();
   /** The date of the last voucher that is booked. */
   private bookedThrough = "";
+  /** When the first of the file's entries was recorded. */
+  private firstRecorded: Moment | undefined;
+  /** The vouchers that have the key of an entry, but other texts. */
+  private readonly reworded = new Set<Voucher>();
   private readonly from: Day;
   private readonly through: Day;
 
@@ -139,6 +151,7 @@ export class EarlierImports {
     this.refuseCorrections();
     await this.refuseMovedEnds();
     await this.findLookalikes();
+    if (!this.isResumed()) this.refuseMixedDays();
     if (this.rules.refuseSimilar) this.refuseBesideAbsent();
     return absent;
   }
@@ -154,10 +167,10 @@ export class EarlierImports {
   }
 
   private addUnmatched(entry: Standing, isInside: boolean): void {
-    const { key, state, toReverse } = entry;
+    const { key, state, toReverse, recorded } = entry;
     if (!isImported(entry)) return;
     const isReversed = state === "reversed";
-    this.unmatched.add({ ...factsOf(entry), key, toReverse, isInside, isReversed });
+    this.unmatched.add({ ...factsOf(entry), key, toReverse, recorded, isInside, isReversed });
   }
 
   /** Both lists go by date, so only one day's keys are indexed at a time. */
@@ -181,10 +194,13 @@ export class EarlierImports {
   }
 
   private compareTexts(voucher: Voucher, entry: Entry): void {
-    const { key, state, memo = "" } = entry;
+    const { key, state, recorded, memo = "" } = entry;
+    if (this.firstRecorded === undefined || recorded < this.firstRecorded)
+      this.firstRecorded = recorded;
     this.accept(voucher, key, state);
     const written = this.maker.entryOf(voucher);
     if (memo === written.memo && textsOf(entry) === textsOf(written)) return;
+    this.reworded.add(voucher);
     const what = memo === written.memo ? "other tags or memos of lines" : `the memo ${shown(memo)}`;
     const message = `it was imported as ${key} with ${what}; the entry stays as it is.`;
     this.journal.notices.push({ line: voucher.line, code: "text_changed", message });
@@ -424,21 +440,55 @@ export class EarlierImports {
     refuseIf(sameMoney, (written, old) => isRepeat || mayBeSame(written, old));
     const tests: Fields[] = [["date", "accounts", "figures"]];
     if (isRepeat || !this.file.isPaired) tests.push(...afterOneChange);
-    else if (this.hasRenamedAccount()) tests.push(allButAccounts);
+    else tests.push(allButAmounts, ...(this.hasChangedAccounts() ? [allButAccounts] : []));
     if (isRepeat && !this.file.isPaired) tests.push(...afterTwoChanges);
     for (const fields of tests) refuseIf(fields, mayBeSame);
   }
 
   /**
    * A renamed account may change every voucher, so that the file repeats none. It then has most of the absent entries
-   * with other accounts. The files of two banks for the same days share only a few, such as a fee.
+   * with other accounts, and a file of corrected rows has nothing else. The files of two banks for the same days share
+   * only a few, such as a fee.
    */
-  private hasRenamedAccount(): boolean {
-    const { absent } = this;
-    if (absent.length < 2) return false;
+  private hasChangedAccounts(): boolean {
+    const { absent, fresh } = this;
+    if (absent.length === 0) return false;
     const idOf = (facts: Facts): string => allButAccounts.map((field) => facts[field]).join("\n");
-    const ids = new Set(this.fresh.map((voucher) => idOf(this.factsOf(voucher))));
-    return absent.filter((old) => ids.has(idOf(old))).length > absent.length / 2;
+    const ids = new Set(fresh.map((voucher) => idOf(this.factsOf(voucher))));
+    const { length } = absent.filter((old) => ids.has(idOf(old)));
+    return length > Math.max(1, absent.length / 2) || length >= fresh.length;
+  }
+
+  /**
+   * An interrupted import has booked the beginning of its file, and has accepted the entries that were there before it.
+   * It may have ended within one of their days.
+   */
+  private isResumed(): boolean {
+    const { size } = this.booked;
+    // The entries of one request are only nanoseconds apart.
+    const began = Date.parse(this.firstRecorded ?? "");
+    return (
+      size >= resumedMin &&
+      this.journal.vouchers.every((voucher, at) => at >= size || this.booked.has(voucher)) &&
+      this.absent.every(({ recorded }) => Date.parse(recorded) < began)
+    );
+  }
+
+  /** On such a day, a new voucher may replace the lacking entry, or a booked one may be another journal's equal sale. */
+  private refuseMixedDays(): void {
+    const lacking = new Map(this.absent.map((old) => [old.date, old]));
+    const byDay = new Map<Day, Voucher[]>();
+    for (const voucher of this.journal.vouchers)
+      if (lacking.has(voucher.date)) append(byDay, voucher.date, voucher);
+    for (const [day, vouchers] of byDay) {
+      const booked = vouchers.find((each) => this.booked.has(each));
+      const added = vouchers.filter((each) => !this.settled.has(each) || this.reworded.has(each));
+      if (booked === undefined || added.length === 0) continue;
+      const old = lacking.get(day)!;
+      const lines = added.map(({ line }) => line);
+      const message = `on ${day}, the file repeats an imported entry in line ${booked.line}, lacks ${old.key}, and has something new or changed in ${linesText(lines)}; if it is a separate journal that was never imported, add --source=NAME, if it corrects the lacking entry, run '${reverseCommand(old)}' first, or if it continues the same journal, add --book-similar.`;
+      this.journal.problems.push({ line: lines[0]!, code: "mixed_day", message });
+    }
   }
 
   /** A correction may have changed everything, so any new voucher could replace an entry that the file lacks. */
@@ -531,11 +581,11 @@ export class EarlierImports {
 }
 
 const resemblance = (old: Facts & Keyed, written: Facts): string =>
-  `it may have been imported as ${old.key} with ${differences(old, written)}; if so, ${correctionAdvice(old)}`;
+  `it may have been imported as ${old.key} with ${differences(old, written)}; if so, ${correctionAdvice(old, "If the file is a separate journal that was never imported, add --source=NAME, or if")}`;
 
 /** A key that a shell would interpret is left out of the command. */
 const reverseCommand = ({ key, date, toReverse = key }: Keyed): string =>
   `pacioli books reverse ${/^\w[\w:.-]*$/.test(toReverse) ? toReverse : "KEY"} --date=${date}`;
 
-const correctionAdvice = (old: Keyed): string =>
-  `restore it, or to book the correction run '${reverseCommand(old)}' first. If they are two vouchers, add --book-similar.`;
+const correctionAdvice = (old: Keyed, otherwise = "If"): string =>
+  `restore it, or to book the correction run '${reverseCommand(old)}' first. ${otherwise} they are two vouchers of one journal, add --book-similar.`;

@@ -12,7 +12,7 @@ import { Statuses } from "../../formats/columns/statuses.ts";
 import type { Words } from "../../formats/columns/words.ts";
 import { withoutGuards } from "../../formats/sheets/text-forms.ts";
 import type { RawRow } from "../../formats/tables/table.ts";
-import { journalKind, type Role } from "./column-names.ts";
+import { harmlessValues, journalKind, type Role } from "./column-names.ts";
 import { chooseLayout, isClassicMemo } from "./journal-columns.ts";
 import { SpareColumns, type Stray } from "./spare-columns.ts";
 
@@ -49,6 +49,7 @@ export interface WrittenRow
   /** In the order of `tagNames`. */
   readonly tags: readonly string[];
   readonly stray: Stray | undefined;
+  readonly cells: RawRow["cells"];
 }
 
 export interface ColumnUse {
@@ -72,6 +73,8 @@ export class JournalFile {
   readonly tagNames: readonly string[];
   /** Release 0.2.0 would have imported the file without its memos. */
   readonly hasNewMemo: boolean;
+  /** The columns that are not read, except those that may hold anything, such as a running balance. */
+  readonly leftOut: readonly Column<Role>[];
   private readonly tagColumns: readonly Column<Role>[];
   private readonly spares: SpareColumns;
 
@@ -102,6 +105,10 @@ export class JournalFile {
       column.role === "tag" ? labelOf(column) : column.role!,
     );
     this.hasNewMemo = isPaired && this.by.memo !== undefined && !isClassicMemo(this.by.memo);
+    this.leftOut = columns.filter(
+      ({ role = "skip", name }) =>
+        role === "skip" && !harmlessValues(name, this.by.key !== undefined)?.test(""),
+    );
     this.spares = new SpareColumns(file, isPaired);
   }
 
@@ -199,6 +206,7 @@ export class JournalFile {
           ? none
           : this.tagColumns.map((column) => file.text(raw, column)),
       stray: this.spares.note(raw),
+      cells: raw.cells,
     };
   }
 

@@ -9,6 +9,8 @@ import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
+import type { Day } from "../../protocol/books/values.ts";
+import { CurrencyDoubts } from "./currency-doubts.ts";
 import { Grouping, voucherRowsMax } from "./grouping.ts";
 import type { JournalFile } from "./journal-file.ts";
 import type { Doubts } from "./other-readings.ts";
@@ -25,6 +27,7 @@ export interface Journal {
   readonly problems: Problem[];
   readonly notices: Notice[];
   readonly doubts: Doubts;
+  readonly currencyDoubts: CurrencyDoubts;
 }
 
 export interface ReadRules extends ValueRules {
@@ -36,13 +39,16 @@ async function group(
   chart: Chart,
   rules: ReadRules,
   onShare: (share: number) => void,
-): Promise<{ grouping: Grouping; doubts: Doubts }> {
+): Promise<{ grouping: Grouping } & Pick<Journal, "doubts" | "currencyDoubts">> {
   file.words.refuseUnknownCurrencies(chart.currencies);
   const amounts = new AmountReader(chart, { ...rules, positive: "debit" });
   const observe = amounts.observe.bind(amounts);
-  const rowAmounts = new RowAmounts(file, amounts);
+  const start = (dateOf: (text: string) => Day): [Grouping, CurrencyDoubts] => {
+    const found = new CurrencyDoubts(file, amounts, chart, rules.currency);
+    return [new Grouping(file, chart, dateOf, new RowAmounts(file, amounts, found)), found];
+  };
   const dates = new WrittenDates();
-  let grouping = new Grouping(file, chart, dateReader([], chart, rules), rowAmounts);
+  let [grouping, currencyDoubts] = start(dateReader([], chart, rules));
   await file.read((row) => {
     if (row.date !== "" && (row.account !== "" || row.debit !== "" || file.isDate(row.date)))
       dates.add(row.date);
@@ -55,7 +61,7 @@ async function group(
     (date) => !file.isDate(date) || ifReadable(() => dateOf(date)),
   );
   if (grouping.problems.length > 0 || !datesAgree || amounts.isInconsistent) {
-    grouping = new Grouping(file, chart, dateOf, rowAmounts);
+    [grouping, currencyDoubts] = start(dateOf);
     await file.read((row) => grouping.add(row), onShare);
   }
   const doubts: Doubts = {
@@ -70,7 +76,7 @@ async function group(
       ),
     hasOpenSides: !file.words.isEmpty || file.by.side !== undefined,
   };
-  return { grouping, doubts };
+  return { grouping, doubts, currencyDoubts };
 }
 
 function imbalanceOf(postings: readonly Posting[]): string | null {
@@ -115,7 +121,7 @@ function checkVoucher(voucher: Voucher, { problems, notices }: Grouping): void {
   }
   for (const { debit, units } of paired.netted) {
     const { name, currency } = debit.account;
-    const message = `${moneyText(units, currency)} go from ${name} to the same account; that changes no balance, and is left out.`;
+    const message = `the voucher moves ${moneyText(units, currency)} from ${name} to the same account; that changes no balance, and is left out.`;
     notices.push({ line, code: "netted", message });
   }
 }
@@ -127,7 +133,7 @@ export async function readJournal(
   rules: ReadRules,
   onShare: (share: number) => void,
 ): Promise<Journal> {
-  const { grouping, doubts } = await group(file, chart, rules, onShare);
+  const { grouping, doubts, currencyDoubts } = await group(file, chart, rules, onShare);
   const { problems, notices } = grouping;
   const vouchers = grouping.vouchers.filter(({ rows }) => rows > 0);
   const rows = vouchers.reduce((sum, voucher) => sum + voucher.rows, problems.length);
@@ -136,5 +142,5 @@ export async function readJournal(
     for (const voucher of vouchers) checkVoucher(voucher, grouping);
   vouchers.sort((a, b) => (a.date === b.date ? 0 : a.date < b.date ? -1 : 1));
   const currencies = [...grouping.currencies.values()];
-  return { rows, vouchers, currencies, problems, notices, doubts };
+  return { rows, vouchers, currencies, problems, notices, doubts, currencyDoubts };
 }

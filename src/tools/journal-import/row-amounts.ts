@@ -8,6 +8,7 @@ import {
 } from "../../formats/columns/journal-values.ts";
 import { unknownSideError } from "../../formats/columns/words.ts";
 import { CellError, shown } from "../../formats/tables/table.ts";
+import type { CurrencyDoubts } from "./currency-doubts.ts";
 import type { JournalFile, WrittenRow } from "./journal-file.ts";
 
 /** Either side may be negative. A signed amount is in `debit`. */
@@ -28,6 +29,7 @@ export class RowAmounts {
   constructor(
     private readonly file: JournalFile,
     private readonly amounts: AmountReader,
+    private readonly doubts: CurrencyDoubts,
   ) {}
 
   /** Of a row with one account. Null for zero, which needs no currency. @throws {CellError} */
@@ -63,10 +65,13 @@ export class RowAmounts {
   }
 
   /** @throws {CellError} */
-  read({ currency, stray }: WrittenRow, text: string, role: "debit" | "credit" | "amount"): Amount {
-    const { unit } = this.file.by[role]!;
+  read(row: WrittenRow, text: string, role: "debit" | "credit" | "amount"): Amount {
+    const { currency, stray } = row;
+    const column = this.file.by[role]!;
+    const { unit } = column;
     const amount = this.amounts.read(text, currency || unit);
     if (unit !== "" && currency !== "") this.amounts.codeOf(unit, currency);
+    this.doubts.note(row, column, amount);
     if (stray === undefined || ifReadable(() => this.amounts.codeOf(stray.unit, amount.code)))
       return amount;
     throw new CellError(

@@ -13,7 +13,7 @@ import {
   TransferFlags,
 } from "../../../client/records.ts";
 import { assert } from "../../../core/assert.ts";
-import { formatCount } from "../../../core/count-text.ts";
+import { countOf, formatCount } from "../../../core/count-text.ts";
 import { UserError } from "../../../core/user-error.ts";
 import { type Bits, flagReader, textOf, wholeNumber } from "../../../formats/tables/cells.ts";
 import {
@@ -405,7 +405,7 @@ function checkWhole(table: Table, line: number, { rows, digest, summary }: Conte
   }
   if (summary.rows !== rows) {
     throw new UserError(
-      `'${table.path}' has ${formatCount(rows)} rows, but was exported with ${formatCount(summary.rows)}; ${advice}`,
+      `'${table.path}' has ${countOf(rows, "row")}, but was exported with ${formatCount(summary.rows)}; ${advice}`,
     );
   }
   if (summary.digest !== digest) {
