@@ -104,21 +104,20 @@ test("another till's sale with the same number and amount is not taken for a new
   const sale = (number: number, memo: string) =>
     `2024-03-05,${number},${memo},bank,3 USD\n,,,sales,-3 USD`;
   await load([header, sale(1, "Ada"), sale(2, "Bob")]);
-  expect(await load([header, sale(1, "Eve")])).toMatchObject(
-    stopped("mixed_day", "--source=NAME"),
-  );
+  expect(await load([header, sale(1, "Eve")])).toMatchObject(stopped("mixed_day", "--source=NAME"));
 });
 
 test("an import that was interrupted within a day of another journal is resumed", async () => {
-  await load(pairs(cake));
-  const day = Array.from({ length: 150 }, (_, at): Sale => ["03-05", 1, `Order ${at}`]);
+  // Two banks may both have such a row, which stops only a file that was imported before.
+  await load(pairs(["03-05", 150, "Order 149", "till"], ["03-05", 900, "Rent"]));
+  const day = Array.from({ length: 150 }, (_, at): Sale => ["03-05", 1 + at, `Order ${at}`]);
   vi.spyOn(books, "postMany").mockImplementationOnce(async (entries) => {
     await books.postMany([...entries].slice(0, 120));
     throw new Error("the power failed");
   });
   await expect(load(pairs(...day))).rejects.toThrow("power");
   // Without one of its own rows, the file is not the one that was interrupted.
-  expect(await load(pairs(...day.slice(1)))).toMatchObject(stopped("mixed_day", "2024-03-05"));
+  expect(await load(pairs(...day.slice(1, -1)))).toMatchObject(stopped("mixed_day", "2024-03-05"));
   expect(await load(pairs(...day))).toMatchObject({ existing: 120, booked: 30 });
 });
 

@@ -1,7 +1,7 @@
 /** A bookkeeper's CSV is booked once however it is saved, and its dry run agrees with the ledger. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import type { Books } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import {
@@ -190,11 +190,11 @@ test("a dry run knows frozen branches, and what is left of a hold", async () => 
 
 test("a refusal after the check is reported, and the next import books the rest", async () => {
   const { books } = await openShop();
-  const postMany: Books["postMany"] = async (entries) => {
+  vi.spyOn(books, "postMany").mockImplementationOnce(async (entries) => {
     await books.update(fees, { frozen: true });
     return books.postMany(entries);
-  };
-  expect(await load({ ...books, postMany }, sample)).toMatchObject({
+  });
+  expect(await load(books, sample)).toMatchObject({
     booked: 1,
     problems: [{ line: 3 }, { line: 4 }],
   });

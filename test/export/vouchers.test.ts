@@ -295,12 +295,13 @@ test("a voucher whose reversal was reversed counts as booked", async () => {
   const books = await newBook();
   const file = (amount: number) => header + sale("2024-03-05", "7", amount);
   await load(books, file(5));
-  await books.post("back", { reverses: (await all(books.entries()))[0]!.key });
+  const { key } = (await all(books.entries()))[0]!;
+  await books.post("back", { reverses: key });
   await books.post("again", { reverses: "back" });
   expect(await load(books, file(5))).toMatchObject({ booked: 0, notices: [] });
   expect(await load(books, file(6))).toMatchObject({
     booked: 0,
-    problems: [saying("reverse again --date=2024-03-05")],
+    problems: [saying(`reverse ${key} --date=2024-03-05`)],
   });
   await books.post("part", {
     reverses: "again",
@@ -310,6 +311,18 @@ test("a voucher whose reversal was reversed counts as booked", async () => {
   await books.post("rest", { reverses: "again" });
   expect(await load(books, file(6))).toMatchObject({ booked: 2 });
   expect((await books.balance("sales", "USD")).posted).toBe("6.00 USD");
+});
+
+test("before level 9, a reversed reversal is the entry to take back", async () => {
+  const file = (amount: number) => header + sale("2024-03-05", "7", amount);
+  const old = await openAt(8, { chart });
+  await load(old.books, file(5));
+  await old.books.post("back", { reverses: (await all(old.books.entries()))[0]!.key });
+  await old.books.post("again", { reverses: "back" });
+  const { books } = await old.reopen();
+  expect(await load(books, file(6))).toMatchObject({
+    problems: [saying("reverse again --date=2024-03-05")],
+  });
 });
 
 test("a monthly payment in overlapping files is no correction", async () => {

@@ -148,10 +148,11 @@ export class EarlierImports {
     const absent = this.absent.map(({ key }) => key);
     if (this.rules.bookSimilar) return absent;
     await this.refuseOtherReadings();
-    this.refuseCorrections();
+    const isResumed = this.isResumed();
+    this.refuseCorrections(this.existing > 0 && !isResumed);
     await this.refuseMovedEnds();
     await this.findLookalikes();
-    if (!this.isResumed()) this.refuseMixedDays();
+    if (!isResumed) this.refuseMixedDays();
     if (this.rules.refuseSimilar) this.refuseBesideAbsent();
     return absent;
   }
@@ -405,7 +406,8 @@ export class EarlierImports {
     }
   }
 
-  private refuseCorrections(): void {
+  /** @param isRepeat - A file that repeats an earlier one should have all its entries. Any other may just cover its days. */
+  private refuseCorrections(isRepeat: boolean): void {
     for (const old of this.unmatched) if (old.isReversed) this.unmatched.delete(old);
     const refuseIf = (
       fields: Fields,
@@ -431,8 +433,6 @@ export class EarlierImports {
         old.isInside || same.length === 3 || (isNear && same.some((field) => field !== "amounts"))
       );
     });
-    // A file that repeats an earlier one should have all its entries. Any other may just cover the same days.
-    const isRepeat = this.existing > 0;
     const mayBeSame = ({ label, word }: Facts, old: Facts): boolean =>
       (word !== "" && word === old.word) || label === old.label || label === "" || old.label === "";
     // All vouchers may have been renumbered.
@@ -476,7 +476,8 @@ export class EarlierImports {
 
   /** On such a day, a new voucher may replace the lacking entry, or a booked one may be another journal's equal sale. */
   private refuseMixedDays(): void {
-    const lacking = new Map(this.absent.map((old) => [old.date, old]));
+    const lacking = new Map<Day, Unmatched[]>();
+    for (const old of this.absent) append(lacking, old.date, old);
     const byDay = new Map<Day, Voucher[]>();
     for (const voucher of this.journal.vouchers)
       if (lacking.has(voucher.date)) append(byDay, voucher.date, voucher);
@@ -484,9 +485,10 @@ export class EarlierImports {
       const booked = vouchers.find((each) => this.booked.has(each));
       const added = vouchers.filter((each) => !this.settled.has(each) || this.reworded.has(each));
       if (booked === undefined || added.length === 0) continue;
-      const old = lacking.get(day)!;
+      const olds = lacking.get(day)!;
+      const more = olds.length > 1 ? ` (and ${olds.length - 1} more, which --json lists)` : "";
       const lines = added.map(({ line }) => line);
-      const message = `on ${day}, the file repeats an imported entry in line ${booked.line}, lacks ${old.key}, and has something new or changed in ${linesText(lines)}; if it is a separate journal that was never imported, add --source=NAME, if it corrects the lacking entry, run '${reverseCommand(old)}' first, or if it continues the same journal, add --book-similar.`;
+      const message = `on ${day}, the file repeats an imported entry in line ${booked.line}, lacks ${olds[0]!.key}${more}, and has something new or changed in ${linesText(lines)}; if it is a separate journal that was never imported, add --source=NAME, if it corrects that entry, run '${reverseCommand(olds[0]!)}' first, or if it continues the same journal, add --book-similar.`;
       this.journal.problems.push({ line: lines[0]!, code: "mixed_day", message });
     }
   }
