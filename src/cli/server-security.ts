@@ -17,7 +17,7 @@ import type { CertificateFigures } from "../server/metrics/certificate-metrics.t
 import { Reloader } from "../service/reloader.ts";
 import { isLoopback, isPrivate } from "../wire/address-ranges.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
-import { type Credentials, certificatesOf } from "../wire/credentials.ts";
+import { authoritiesOf, type Credentials, certificatesOf, isRoot } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
@@ -136,6 +136,13 @@ function fileReader(values: ServerTlsValues, alone: boolean) {
 
 /** Checks beyond those that every end makes. OpenSSL has rules of its own, for example on the size of a key. */
 function usable(prefix: string, credentials: Credentials): Credentials {
+  // That is the usual chain file of an issuing CA, and it would let in the certificates of a whole company.
+  if (hasIssuerAndRoot(credentials.ca)) {
+    throw new CommandError(
+      `${prefix}-ca holds an issuing CA and its root, so all other CAs under that root would be trusted too; remove ` +
+        "the root, or keep only the root if you want that.",
+    );
+  }
   try {
     createSecureContext(secureContextOptions(credentials));
     return credentials;
@@ -145,6 +152,12 @@ function usable(prefix: string, credentials: Credentials): Credentials {
       `${prefix}-cert: OpenSSL refuses this certificate (${reason ?? message}); issue a new one.`,
     );
   }
+}
+
+function hasIssuerAndRoot(pem: string | undefined): boolean {
+  const authorities = authoritiesOf(pem ?? "");
+  const roots = new Set(authorities.filter(isRoot).map(({ subject }) => subject));
+  return authorities.some((ca) => !isRoot(ca) && roots.has(ca.issuer));
 }
 
 const usageIds = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" };

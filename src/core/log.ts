@@ -82,7 +82,6 @@ export const logCodes = [
   "sessions_unlimited",
   "superblock_damaged",
   "tls_failed",
-  "trust_wide",
 ] as const;
 
 export type LogCode = (typeof logCodes)[number];

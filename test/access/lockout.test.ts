@@ -137,14 +137,18 @@ test.concurrent("on the plain listener, our client outlives a forbidden call and
   );
 });
 
-test.concurrent("a server warns of a root beside its issuing CA, and drops its other CAs with it", async (context) => {
-  const { files, server, connect, tls } = await served(context, operator);
+test.concurrent("a server refuses a root beside its issuing CA, and drops other CAs with their root", async (context) => {
+  const { files, server, start, connect, tls } = await served(context, operator);
   const [ours, theirs] = [
     await files.authority.intermediate("Ours"),
     await files.authority.intermediate("Theirs"),
   ];
   writeCredentials(files.folder, "replica", { ca: ours.own + tls.ca, ...(await ours.replica(0)) });
-  await untilLogged(server, /warn .* all other CAs under that root are trusted too/);
+  const refusal = /--tls-ca holds an issuing CA and its root, .* remove the root/;
+  await untilLogged(server, new RegExp(`nothing was reloaded: ${refusal.source}`));
+  await expect(start()).rejects.toThrow(refusal);
+  writeCredentials(files.folder, "replica", { ca: tls.ca });
+  expect(await reload(server)).not.toContain("nothing");
   const own = connect(server.port, { tls: { ca: ours.own, ...(await ours.replica(0)) } });
   const other = connect(server.port, { tls: { ...tls, ...(await theirs.replica(0)) } });
   expect(await other.lookupAccounts([1n])).toEqual([]);

@@ -15,7 +15,6 @@ import {
   authoritiesOf,
   certificateReplicas,
   certificatesOf,
-  isRoot,
   replicaName,
 } from "../../wire/credentials.ts";
 import type { Condition } from "../../wire/status-message.ts";
@@ -165,7 +164,7 @@ export class Security implements ServerSecurity {
 
   private advise(log: Log): void {
     const { access, credentials } = this.files;
-    const { clients, replicas } = credentials;
+    const { replicas } = credentials;
     if (!this.hasIdentity) {
       log(
         "warn",
@@ -179,14 +178,6 @@ export class Security implements ServerSecurity {
         "warn",
         '--plain: no identity in the access file may use this listener; give one "plain": true',
         "access_closed",
-      );
-    }
-    if ([clients.ca, replicas?.ca].some(hasIssuerAndRoot)) {
-      log(
-        "warn",
-        "a CA file holds an issuing CA and its root, so all other CAs under that root are trusted too; " +
-          "remove the root unless you want that",
-        "trust_wide",
       );
     }
     const { sessionsNeeded } = this.policy;
@@ -238,12 +229,6 @@ function isSignedBy(
   certificate: X509Certificate,
 ): boolean {
   return authorities.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
-}
-
-function hasIssuerAndRoot(pem: string | undefined): boolean {
-  const authorities = authoritiesOf(pem ?? "");
-  const roots = new Set(authorities.filter(isRoot).map(({ subject }) => subject));
-  return authorities.some((ca) => !isRoot(ca) && roots.has(ca.issuer));
 }
 
 function wrongName({ replicas }: ServerCredentials, replica: number): string | null {
