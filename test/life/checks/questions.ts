@@ -55,13 +55,14 @@ async function checkEvents(life: Life, books: Books, { entries }: Book): Promise
   }
 }
 
-async function checkReversible(life: Life, books: Books, { entries }: Book): Promise<void> {
+async function checkReversible(life: Life, books: Books, book: Book): Promise<void> {
   for await (const { key, reversible = [] } of books.entries()) {
     if (isExpiryKey(key)) continue;
-    const { state, left } = entries.get(key)!;
+    const entry = book.entries.get(key)!;
+    const { state } = entry;
     life.checkEqual(
       [key, ...reversible.map(({ amount }) => figureOf(amount))],
-      [key, ...(state === "posted" || state === "partly_reversed" ? left : [])],
+      [key, ...(state === "posted" || state === "partly_reversed" ? book.reversible(entry) : [])],
       "an entry says what is left to reverse",
     );
   }

@@ -34,7 +34,15 @@ import {
   wallets,
 } from "./calls.ts";
 import { type Balances, Branch, judge } from "./guards.ts";
-import { byItems, exceedsItem, hasItems, type Named, namedAfter, totalOf } from "./items.ts";
+import {
+  byItems,
+  exceedsItem,
+  hasItems,
+  mostFor,
+  type Named,
+  namedAfter,
+  totalOf,
+} from "./items.ts";
 import { breaksSum, type Move, nameLimitsOf, sharedLimitsOf } from "./shared.ts";
 
 export interface Entry {
@@ -273,6 +281,28 @@ export class Book {
       below = entry;
     }
     return changes;
+  }
+
+  /** What is left of each line, but of a bounce no more than its reversal could take again from the entries above. */
+  reversible(entry: Entry): number[] {
+    let left = hasItems(entry) ? byItems(entry) : entry.left;
+    const targetOf = ({ post }: Entry) => this.entries.get(post!.reverses!);
+    for (let below = entry; below.nets; ) {
+      const refund = targetOf(below)!;
+      const above = targetOf(refund);
+      if (above === undefined) break;
+      const most = hasItems(above) ? [mostFor(above, refund.post!)] : above.left;
+      const open = linesLeft({ ...above, lines: above.lines.slice(0, most.length), left: most });
+      left = left.map((amount, at) => {
+        const same = open.filter((line) => isSamePair(line, entry.lines[at]!));
+        const allowed = Math.min(amount, totalOf(same));
+        open.push({ ...entry.lines[at]!, amount: -allowed });
+        return allowed;
+      });
+      if (!refund.nets) break;
+      below = above;
+    }
+    return left;
   }
 
   private raisesItsBranch(line: AskedLine): boolean {

@@ -47,3 +47,15 @@ export function byItems({ lines, left, named = {} }: Order): number[] {
     })
     .map((amount) => lower(amount, amount));
 }
+
+/** What `reversible` lets this refund take again: what its item has left if that is known, or else the order. */
+export function mostFor(order: Order, refund: Post): number {
+  const { lines, left, named = {} } = order;
+  const at = items.indexOf(refund.lines?.[0]?.memo ?? "");
+  const afterNamed = lines.map(({ amount }, line) => {
+    const wanted = named[items[line]!] ?? 0;
+    return wanted > amount ? amount : amount - wanted;
+  });
+  const isKnown = afterNamed.includes(0) || `${afterNamed}` === `${left}`;
+  return at >= 0 && isKnown ? left[at]! : left.reduce((sum, amount) => sum + amount, 0);
+}
