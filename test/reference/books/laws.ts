@@ -16,7 +16,7 @@ export const lawSituations = [
   "branch reaches its name's limit",
   "hold ends beyond a name's limit",
   "repayment beyond a name's limit",
-  "item is refunded whole after a bounce",
+  "item is refunded again after a bounce",
 ] as const;
 type Count = (situation: (typeof lawSituations)[number]) => void;
 
@@ -118,17 +118,16 @@ function kept({ lines, followers }: Booked, line: Line): bigint {
   return moved - sum(followers.map((follower) => kept(follower, back)));
 }
 
-const familyOf = (booked: Booked): Booked[] => [booked, ...booked.followers.flatMap(familyOf)];
-
 /** Refunds less their bounces are from zero to what the original has moved, and to what an item has. */
 function requireNetRefunds(reversal: Booked, count: Count): void {
-  let original = reversal;
-  while (original.entry.reverses) original = original.target!;
+  const chain = [reversal];
+  while (chain[0]!.entry.reverses) chain.unshift(chain[0]!.target!);
+  const [original, first] = chain as [Booked, Booked];
   const { lines, followers } = original;
   const memos = lineMemosOf(original.entry);
-  // Reversals from before level 9 and their copies may have exceeded an item.
+  // Reversals from before level 9 and their copies may exceed an item, and so may whatever reverses such a bounce.
   const isNew = ({ level, entry }: Booked) => level >= 9 && !entry.copied;
-  const bindsItems = followers.flatMap(familyOf).every(isNew);
+  const bindsItems = chain.length % 2 === 0 && [reversal, ...chain.slice(2)].every(isNew);
   for (const [at, line] of lines.entries()) {
     const back = { ...line, debit: line.credit, credit: line.debit };
     const total = (memo?: string) =>
@@ -140,16 +139,17 @@ function requireNetRefunds(reversal: Booked, count: Count): void {
     const left = kept(original, line);
     law(left >= 0n && left <= total(), reversal, `leaves ${left} of ${total()} to refund`);
     const memo = memos[at];
-    if (!memo || !bindsItems) continue;
+    const takes = reversal.lines.some((one) => one.amount > 0n && backOf(one) === pairOf(line));
+    if (!memo || !bindsItems || !takes) continue;
     // Only of a refund that names nothing else is it sure which item its bounces give back.
     const named = followers.filter((refund) => {
       const own = lineMemosOf(refund.entry);
       return refund.lines.every((one, at) => backOf(one) !== pairOf(line) || own[at] === memo);
     });
+    if (!named.includes(first)) continue;
     const refunded = sum(named.map((refund) => kept(refund, back)));
     law(refunded <= total(memo), reversal, `refunds ${refunded} of ${total(memo)} for ${memo}`);
-    const isWhole = refunded > 0n && refunded === total(memo) && total(memo) < total();
-    if (isWhole && named.some((refund) => refund.followers.length > 0))
-      count("item is refunded whole after a bounce");
+    const hasBounced = named.some((refund) => refund.followers.length > 0);
+    if (hasBounced && total(memo) < total()) count("item is refunded again after a bounce");
   }
 }

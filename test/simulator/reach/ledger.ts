@@ -6,8 +6,10 @@ import {
   branchSituations,
   bundleSituations,
   markSituations,
+  refundSituations,
   sharedSituations,
 } from "../../reference/books/books.ts";
+import { lawSituations } from "../../reference/books/laws.ts";
 import { deadlineOf, isExpiry } from "../../reference/copies.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import {
@@ -60,10 +62,14 @@ const copies = {
 };
 
 const ofBooks = new Map<string, number>(
-  [...markSituations, ...bundleSituations, ...sharedSituations, ...branchSituations].map((name) => [
-    name,
-    situation(`books: ${name}`),
-  ]),
+  [
+    ...markSituations,
+    ...bundleSituations,
+    ...sharedSituations,
+    ...branchSituations,
+    ...refundSituations,
+    ...lawSituations,
+  ].map((name) => [name, situation(`books: ${name}`)]),
 );
 
 const userData = (["user_data_128", "user_data_64", "user_data_32"] as const).map((field) => ({

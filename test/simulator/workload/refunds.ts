@@ -31,8 +31,10 @@ export class RefundMaker {
     // A list bounces the newest refund, and then refunds the same order again.
     const refund = moved && family.findLast((one) => one.entry.reverses);
     const inList = moved?.includes(sales) ? refund?.target : refund;
-    const link = inList ?? (next && this.near(next));
-    const lines = link === undefined ? this.order() : this.follow(link);
+    const ofItem = !moved && random.chance(0.25) ? this.itemRefund(family) : undefined;
+    const again = ofItem?.followers.length || random.chance(0.5) ? ofItem : undefined;
+    const link = inList ?? again?.target ?? ofItem ?? (next && this.near(next));
+    const lines = link === undefined ? this.order() : this.follow(link, again);
     entry.date = 0;
     entry.lines = lines.map(({ debit, credit, amount }) => ({ debit, credit, amount }));
     entry.hasLines = lines.length > 0;
@@ -53,6 +55,15 @@ export class RefundMaker {
     return this.random.chance(0.5) ? bounce : bounce?.target?.target;
   }
 
+  /** A recent refund that has named an item. It is then bounced or repeated, which passes only after a bounce. */
+  private itemRefund(family: readonly Booked[]): Booked | undefined {
+    const refunds = family
+      .filter(({ entry, target }) => entry.reverses && target!.lines.length > 1)
+      .filter((refund) => !refund.target!.entry.reverses && namedLines(refund)[0]?.memo)
+      .slice(-3);
+    return this.pick(refunds);
+  }
+
   /** The entry itself, or one that it follows. */
   private near(booked: Booked): Booked {
     const goesUp = booked.target !== undefined && this.random.chance(0.4);
@@ -70,12 +81,14 @@ export class RefundMaker {
     }));
   }
 
-  private follow(target: Booked): Named[] {
+  /** @param again - An earlier refund, whose lines it repeats. */
+  private follow(target: Booked, again?: Booked): Named[] {
     const { random, entry } = this;
     entry.link = target.entry.key;
     entry.settles = target.entry.hold;
     entry.reverses = !entry.settles;
     entry.nets = entry.reverses && entry.copied && random.chance(0.5);
+    if (again !== undefined) return namedLines(again);
     if (entry.settles)
       entry.action = this.pick(["capture-part", "capture-part", "release-part", "increase"]);
     else if (random.chance(0.35)) return [];
