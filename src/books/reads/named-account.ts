@@ -19,7 +19,7 @@ import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import { amountIn } from "../../protocol/books/shared.ts";
 import { momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Side } from "../../protocol/books/values.ts";
-import { nameOf } from "../input.ts";
+import { canonicalJson, nameOf } from "../input.ts";
 import { type ReadChannel, readSettings } from "../transport/channel.ts";
 import type { NamedAccount, SharedInForce } from "../types.ts";
 import { type BranchSum, readSums } from "./shared-sums.ts";
@@ -76,7 +76,8 @@ function typeOfGroup(name: string, side: Side, { inForce }: Rules): AccountType 
  */
 export function namedAccount(name: string, own: StoredSettings, rules: Rules): NamedAccount | null {
   const shown = settingsInForce(name, own, rules);
-  return shown && { ...shown, version: hash("sha256", JSON.stringify(shown)).slice(0, 16) };
+  const json = canonicalJson("settings", shown, Number.POSITIVE_INFINITY);
+  return shown && { ...shown, version: hash("sha256", json).slice(0, 16) };
 }
 
 function settingsInForce(name: string, stored: StoredSettings, rules: Rules): NamedAccount | null {
