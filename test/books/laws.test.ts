@@ -378,7 +378,7 @@ class Firm {
     const entry = {
       settles: hold?.key,
       action: isPart || asHeld ? kind : undefined,
-      lines: asHeld ? undefined : this.linesOf(flows),
+      ...(!asHeld && { lines: this.linesOf(flows) }),
       hold: holds ? { seconds: 60 } : undefined,
       force: isForced ? [{ account: cards[flows[0]!.account]!, past: ["limits"] }] : undefined,
     } as NewEntry;

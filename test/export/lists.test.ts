@@ -74,7 +74,7 @@ test("an import keeps lists and limits over a branch, and their retries match", 
 test("an import that level 5 had booked entry by entry is resumed within a list", async () => {
   const { ledger, books } = await openShop();
   await books.postMany(list, { atomic: true });
-  const begun = await openAt(5, { chart });
+  const begun = await openAt(5, { chart: (await books.chart())! });
   for (const key of ["top-up", "gift"]) {
     const { date, lines } = (await books.entry(key))!;
     await begun.books.post(key, { date, lines });

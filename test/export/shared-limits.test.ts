@@ -11,7 +11,7 @@ import { writeBooks } from "../../src/tools/copy/import/write-books.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
 import { importJournal } from "../../src/tools/journal-import/import-journal.ts";
 import { defineUntilCrash } from "../books/crashed-define.ts";
-import { all, codeOf, line } from "../books/shop.ts";
+import { all, codeOf, line, unchecked } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { closeAll, emptyLedger, newPath } from "./ledgers.ts";
 
@@ -160,7 +160,8 @@ test("resubmit judges a guard on the side of the sum that it had read", async ()
 
 test("resubmit stops at a guard that a shared pattern would turn", async () => {
   const { books, reasons, resubmit } = await laterRecords(async (books) => {
-    await books.post("payout", payout({ max: "20 USD" }));
+    // As an earlier release has booked it, without a side.
+    await unchecked(books).post("payout", payout({ max: "20 USD" }));
     await books.define(ofSellers);
   }, sell);
   await books.define(ofSellers);

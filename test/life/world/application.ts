@@ -51,7 +51,7 @@ const refusalNames: Readonly<Record<string, string>> = {
 };
 
 /** The version that each guarded entry was first sent with. A repeated call has the same. */
-const versions = new WeakMap<Post, string>();
+const versions = new WeakMap<NonNullable<Post["guard"]>, string>();
 
 interface Answer extends Outcome {
   /** When the entry, or each account or transfer, was recorded. */
@@ -202,9 +202,9 @@ const answerOf = ({ lines, recorded }: Entry, replayed: boolean): Answer => ({
 
 async function entryOf(post: Post, books: Books): Promise<NewEntry> {
   const { lines, hold, settles, action, reverses, guard, bound, force } = post;
-  if (guard && !versions.has(post)) {
+  if (guard && !versions.has(guard)) {
     const { version } = await books.balance(guard.account, guard.currency, { side: "debit" });
-    versions.set(post, guard.stale ? "2020-01-01T00:00:00Z" : version);
+    versions.set(guard, guard.stale ? "2020-01-01T00:00:00Z" : version);
   }
   return {
     ...post.texts,
@@ -218,7 +218,7 @@ async function entryOf(post: Post, books: Books): Promise<NewEntry> {
     expect: bound
       ? [expectationOf(bound)]
       : guard && [
-          { account: guard.account, currency: guard.currency, version: versions.get(post) },
+          { account: guard.account, currency: guard.currency, version: versions.get(guard) },
         ],
   };
 }
