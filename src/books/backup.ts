@@ -30,7 +30,11 @@ export async function backUp(
   const stop = new AbortController();
   try {
     const { timestamp, writtenBytes } = await limits.race(
-      ledger.backup(path, options, stop.signal),
+      ledger.backup(
+        path,
+        isObject(options) ? { keep: options.keep ?? undefined } : options,
+        stop.signal,
+      ),
     );
     return { timestamp: momentText(timestamp), writtenBytes };
   } finally {

@@ -15,7 +15,7 @@ import { bookLimits, jsonDepthMax } from "../protocol/books/format.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { pairOf } from "../protocol/books/texts.ts";
 import type { Tags } from "../protocol/books/values.ts";
-import type { NullableEntry } from "./nullable.ts";
+import type { Nullable, NullableEntry, WriteOptions } from "./types.ts";
 
 export function malformed(what: string, expected: string, got: unknown): Refused {
   return new Refused("malformed", `${what} must be ${expected}, got ${shown(got)}`);
@@ -49,19 +49,15 @@ export function checkFields(what: string, value: unknown, fields: readonly strin
   refuseFault(fieldsFault(what, value, fields));
 }
 
-/** For the last argument of a call. It has lost `signal` and `timeoutMs` by now, but a refusal must know them. */
+export const callFields = ["signal", "timeoutMs"];
+
+/** For the last argument of a call. */
 export function checkOptions(what: string, value: unknown, fields: readonly string[]): void {
-  if (fieldsFault(what, value, fields) !== null)
-    checkFields(what, value, [...fields, "signal", "timeoutMs"]);
+  checkFields(what, value, [...fields, ...callFields]);
 }
 
-/** `T` after `unsetNulls`. */
+/** `T` after `copyOf`. */
 export type WithoutNull<T> = { [Field in keyof T]: Exclude<T[Field], null> };
-
-/** The fields stay, so that a misspelt one is still refused. */
-export function unsetNulls(fields: Record<string, unknown>): void {
-  for (const field of Object.keys(fields)) if (fields[field] === null) fields[field] = undefined;
-}
 
 /**
  * The object as it is now, with the given fields even if it inherits them, and with `undefined` for `null`. Anything else
@@ -72,7 +68,8 @@ export function copyOf<T>(value: T, fields: readonly string[] = []): WithoutNull
   const copy: Record<string, unknown> = { ...value };
   for (const field of fields) if (value[field] !== undefined) copy[field] = value[field];
   if (isObject(copy["tags"])) copy["tags"] = { ...copy["tags"] };
-  unsetNulls(copy);
+  // The fields stay, so that a misspelt one is still refused.
+  for (const field of Object.keys(copy)) if (copy[field] === null) copy[field] = undefined;
   return copy as WithoutNull<T>;
 }
 
@@ -132,6 +129,13 @@ export function nameOf(what: string, value: unknown): string {
   if (!isNameText(name)) throw malformed(what, `a name of ${nameRules}`, value);
   return name;
 }
+
+/** A name that only this pattern and wider ones match. No chart can spell out a line feed, so it stands for any part. */
+export const anyNameOf = (pattern: string): string => pattern.replaceAll("*", "\n");
+
+/** A pattern may be called `constructor`. */
+export const ruleAt = <T>(rules: Record<string, T> | undefined, pattern: string): T | undefined =>
+  rules !== undefined && Object.hasOwn(rules, pattern) ? rules[pattern] : undefined;
 
 export function isUnder(name: string, ancestor: string): boolean {
   return (
@@ -238,4 +242,10 @@ export function canonicalJson(
   };
   write(shownAs(root, ""), 0);
   return textOf(what, text, bytesMax, false);
+}
+
+/** The only option of `post`, `define`, `update` and `lock` that their work must know. */
+export function isDryRun(options: Nullable<WriteOptions> | undefined): boolean {
+  if (options !== undefined) checkOptions("the options", options, ["dryRun"]);
+  return flagOf("dryRun", options?.dryRun);
 }

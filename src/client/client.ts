@@ -232,17 +232,24 @@ function standbysOf({
   if (readFrom !== "primary" && readFrom !== "followers") {
     throw new TypeError(`readFrom must be "primary" or "followers", got ${shown(readFrom)}`);
   }
-  if (!Array.isArray(standbyAddresses)) {
-    throw new TypeError(
-      `standbyAddresses must be an array, such as ["3004"], got ${shown(standbyAddresses)}`,
-    );
-  }
-  if (standbyAddresses.length === 0) return [];
-  if (readFrom === "primary") throw new TypeError('standbyAddresses needs readFrom: "followers"');
-  const addresses = parseAddresses(standbyAddresses.join(","));
-  if (typeof addresses === "string") throw new RangeError(`standbyAddresses: ${addresses}`);
+  const addresses = addressesOf("standbyAddresses", standbyAddresses, "3004");
+  if (addresses.length > 0 && readFrom === "primary")
+    throw new TypeError('standbyAddresses needs readFrom: "followers"');
   if (addresses.length > standbysMax)
     throw new RangeError(`standbyAddresses: ${standbysMax} at most`);
+  return addresses;
+}
+
+function addressesOf(option: string, given: unknown, port: string): readonly SocketAddress[] {
+  if (!Array.isArray(given))
+    throw new TypeError(`${option} must be an array, such as ["${port}"], got ${shown(given)}`);
+  for (const [index, address] of given.entries()) {
+    if (address !== undefined && address !== null) continue;
+    const place = `${option}[${index}]`;
+    throw new TypeError(`${place} must be a string such as "${port}", got ${shown(address)}`);
+  }
+  const addresses = given.length === 0 ? [] : parseAddresses(given.join(","));
+  if (typeof addresses === "string") throw new RangeError(`${option}: ${addresses}`);
   return addresses;
 }
 
@@ -257,23 +264,12 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   if (!put128(new BigUint64Array(cluster.buffer), 0, args.cluster_id)) {
     throw valueError("cluster_id", args.cluster_id, 128)!;
   }
-  if (!Array.isArray(args.replica_addresses)) {
-    throw new TypeError(
-      `replica_addresses must be an array, such as ["3001"], got ${shown(args.replica_addresses)}`,
-    );
-  }
-  if (args.replica_addresses.length === 0) {
+  const addresses = addressesOf("replica_addresses", args.replica_addresses, "3001");
+  if (addresses.length === 0) {
     throw new TypeError(
       `replica_addresses must not be empty: list the address of every replica, such as ["3001"]`,
     );
   }
-  for (const [index, address] of args.replica_addresses.entries()) {
-    if (address !== undefined && address !== null) continue;
-    const place = `replica_addresses[${index}]`;
-    throw new TypeError(`${place} must be a string such as "3001", got ${shown(address)}`);
-  }
-  const addresses = parseAddresses(args.replica_addresses.join(","));
-  if (typeof addresses === "string") throw new RangeError(`replica_addresses: ${addresses}`);
   if (addresses.length > replicasMax) {
     throw new RangeError(`replica_addresses: ${replicasMax} at most; omit the standbys`);
   }
@@ -294,16 +290,7 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
 }
 
 /** The options that do not depend on the cluster's location. */
-export type ClientOptions = Omit<
-  ClientInitArgs,
-  | "cluster_id"
-  | "replica_addresses"
-  | "tls"
-  | "token"
-  | "readFrom"
-  | "standbyAddresses"
-  | "reconnect"
->;
+export type ClientOptions = Pick<ClientInitArgs, "connectTimeoutMs" | "timeoutMs" | "onRequest">;
 
 /** Marks the client of a ledger in this process. One in memory has both fields. */
 interface Embedding {

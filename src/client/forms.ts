@@ -6,17 +6,7 @@
  *          └─ or something is wrong ─▶ completed with care (short-records.ts) ─▶ request, or an error that names it
  */
 
-import { Operation } from "../protocol/operations.ts";
-import {
-  accountBalanceRecord,
-  accountFilterRecord,
-  accountRecord,
-  changeEventRecord,
-  changeEventsFilterRecord,
-  createResultRecord,
-  queryFilterRecord,
-  transferRecord,
-} from "../protocol/records.ts";
+import { Operation, operationEventSize, operationResultSize } from "../protocol/operations.ts";
 import type { Section, WriteEvents } from "./batch.ts";
 import type { ReadResults } from "./call.ts";
 import {
@@ -36,25 +26,20 @@ import { type Memory, shown, valueError } from "./fields.ts";
 import { fillTransfer } from "./fill-transfer.ts";
 import type { Scope } from "./order.ts";
 import {
-  type Account,
-  type AccountBalance,
   type AccountFilter,
   AccountFilterFlags,
-  type ChangeEvent,
-  type ChangeEventsFilter,
-  type CreateAccountResult,
-  type CreateTransferResult,
-  type QueryFilter,
-  type Transfer,
+  type CreateAccountStatus,
+  type CreateTransferStatus,
 } from "./records.ts";
 import {
   accountFields,
   accountFilterFields,
   changeEventsFilterFields,
+  type FieldsOf,
   queryFilterFields,
   transferFields,
 } from "./schema.ts";
-import { alone, complete, type Schema, schemaOf, wrongValue } from "./short-records.ts";
+import { alone, complete, schemaOf, wrongValue } from "./short-records.ts";
 
 /** What the queue needs to send a call and to read its reply. */
 export interface Request<Result> {
@@ -69,11 +54,8 @@ export interface Request<Result> {
   readonly read: ReadResults<Result>;
 }
 
-interface Form<Event, Result> {
-  readonly operation: number;
-  /** Sizes of an event and of a result, in words. */
-  readonly eventWords: number;
-  readonly resultWords: number;
+/** How the events of an operation are written. Several operations may share them. */
+interface Events<Event> {
   /** False when a field is missing or does not fit. */
   write(memory: Memory, at: number, event: Event): boolean;
   /** Fast path: the event with all its fields, or null if it needs the full checks of `complete`. */
@@ -82,137 +64,73 @@ interface Form<Event, Result> {
   complete(event: unknown, index: number): Event;
   /** Why a complete event cannot be written. */
   fault(event: Event, index: number): Error;
+}
+
+interface Form<Event, Result> extends Events<Event> {
+  readonly operation: number;
   read(memory: Memory, at: number): Result;
 }
 
-/** The form of an operation whose events are records. */
-function recordForm<Event extends object, Result>(
-  schema: Schema<Event>,
-  form: Omit<Form<Event, Result>, "complete" | "fault">,
-): Form<Event, Result> {
+const formOf = <Event, Result>(
+  operation: number,
+  events: Events<Event>,
+  read: Form<Event, Result>["read"],
+): Form<Event, Result> => ({ ...events, operation, read });
+
+function records<Event extends object>(
+  noun: string,
+  fields: FieldsOf<Event>,
+  write: Events<Event>["write"],
+): Events<Event> {
+  const schema = schemaOf<Event>(noun, fields);
   return {
-    ...form,
+    write,
     complete: (event, index) => complete(schema, event, index),
     fault: (event, index) => wrongValue(schema, event, index),
   };
 }
 
-function lookupForm<Result>(
-  noun: string,
-  form: Omit<Form<bigint, Result>, "complete" | "fault" | "write" | "eventWords">,
-): Form<bigint, Result> {
-  return {
-    ...form,
-    eventWords: 4,
-    write: writeId,
-    complete: (id) => id as bigint,
-    fault: (id, index) => valueError(`${noun} ${index}: id`, id, 128)!,
-  };
-}
-
-const accountWords = accountRecord.size / 4;
-const transferWords = transferRecord.size / 4;
-const resultWords = createResultRecord.size / 4;
-
-export const createAccounts = recordForm<Account, CreateAccountResult>(
-  schemaOf<Account>("account", accountFields),
-  {
-    operation: Operation.createAccounts,
-    eventWords: accountWords,
-    resultWords,
-    write: writeAccount,
-    read: readCreateResult,
-  },
-);
-
-export const createTransfers = recordForm<Transfer, CreateTransferResult>(
-  schemaOf<Transfer>("transfer", transferFields),
-  {
-    operation: Operation.createTransfers,
-    eventWords: transferWords,
-    resultWords,
-    write: writeTransfer,
-    fill: fillTransfer,
-    read: readCreateResult,
-  },
-);
-
-export const lookupAccounts = lookupForm<Account>("account", {
-  operation: Operation.lookupAccounts,
-  resultWords: accountWords,
-  read: readAccount,
+const ids = (noun: string): Events<bigint> => ({
+  write: writeId,
+  complete: (id) => id as bigint,
+  fault: (id, index) => valueError(`${noun} ${index}: id`, id, 128)!,
 });
 
-export const lookupTransfers = lookupForm<Transfer>("transfer", {
-  operation: Operation.lookupTransfers,
-  resultWords: transferWords,
-  read: readTransfer,
-});
-
-const accountFilters = schemaOf<AccountFilter>("filter", accountFilterFields);
+const statedFilters = records("filter", accountFilterFields, writeAccountFilter);
 const sides = AccountFilterFlags.debits | AccountFilterFlags.credits;
 
 /** A filter that selects neither side finds nothing. Assume that is intended only if the filter has all fields. */
 function completeAccountFilter(filter: unknown, index: number): AccountFilter {
-  const whole = complete(accountFilters, filter, index);
+  const whole = statedFilters.complete(filter, index);
   const { flags } = whole;
   // Flags that are not a 32-bit number are refused when they are written, so do not coerce them here.
   if (whole === filter || typeof flags !== "number" || flags >>> 0 !== flags) return whole;
   return (flags & sides) !== 0 ? whole : { ...whole, flags: (flags | sides) >>> 0 };
 }
 
-const ofAccountFilter = {
-  eventWords: accountFilterRecord.size / 4,
-  write: writeAccountFilter,
-};
+const accounts = records("account", accountFields, writeAccount);
+const transfers = { ...records("transfer", transferFields, writeTransfer), fill: fillTransfer };
+const filters = { ...statedFilters, complete: completeAccountFilter };
+const queries = records("filter", queryFilterFields, writeQueryFilter);
+const periods = records("filter", changeEventsFilterFields, writeChangeEventsFilter);
 
-export const getAccountTransfers: Form<AccountFilter, Transfer> = {
-  ...recordForm(accountFilters, {
-    ...ofAccountFilter,
-    operation: Operation.getAccountTransfers,
-    resultWords: transferWords,
-    read: readTransfer,
-  }),
-  complete: completeAccountFilter,
-};
-
-export const getAccountBalances: Form<AccountFilter, AccountBalance> = {
-  ...recordForm(accountFilters, {
-    ...ofAccountFilter,
-    operation: Operation.getAccountBalances,
-    resultWords: accountBalanceRecord.size / 4,
-    read: readBalance,
-  }),
-  complete: completeAccountFilter,
-};
-
-const queryFilters = schemaOf<QueryFilter>("filter", queryFilterFields);
-const ofQueryFilter = { eventWords: queryFilterRecord.size / 4, write: writeQueryFilter };
-
-export const queryAccounts = recordForm<QueryFilter, Account>(queryFilters, {
-  ...ofQueryFilter,
-  operation: Operation.queryAccounts,
-  resultWords: accountWords,
-  read: readAccount,
-});
-
-export const queryTransfers = recordForm<QueryFilter, Transfer>(queryFilters, {
-  ...ofQueryFilter,
-  operation: Operation.queryTransfers,
-  resultWords: transferWords,
-  read: readTransfer,
-});
-
-export const getChangeEvents = recordForm<ChangeEventsFilter, ChangeEvent>(
-  schemaOf<ChangeEventsFilter>("filter", changeEventsFilterFields),
-  {
-    operation: Operation.getChangeEvents,
-    eventWords: changeEventsFilterRecord.size / 4,
-    resultWords: changeEventRecord.size / 4,
-    write: writeChangeEventsFilter,
-    read: readChangeEvent,
-  },
+export const createAccounts = formOf(
+  Operation.createAccounts,
+  accounts,
+  readCreateResult<CreateAccountStatus>,
 );
+export const createTransfers = formOf(
+  Operation.createTransfers,
+  transfers,
+  readCreateResult<CreateTransferStatus>,
+);
+export const lookupAccounts = formOf(Operation.lookupAccounts, ids("account"), readAccount);
+export const lookupTransfers = formOf(Operation.lookupTransfers, ids("transfer"), readTransfer);
+export const getAccountTransfers = formOf(Operation.getAccountTransfers, filters, readTransfer);
+export const getAccountBalances = formOf(Operation.getAccountBalances, filters, readBalance);
+export const queryAccounts = formOf(Operation.queryAccounts, queries, readAccount);
+export const queryTransfers = formOf(Operation.queryTransfers, queries, readTransfer);
+export const getChangeEvents = formOf(Operation.getChangeEvents, periods, readChangeEvent);
 
 export function requestOf<Event, Result>(
   form: Form<Event, Result>,
@@ -258,7 +176,7 @@ function writeEvents<Event>(
   batch: readonly unknown[],
   events: number,
 ): void {
-  const { eventWords } = form;
+  const eventWords = operationEventSize[form.operation]! / 4;
   // Once an event was short, the others probably are, and writing them as they are would fail halfway.
   let short = false;
   for (let index = 0; index < events; index += 1) {
@@ -298,9 +216,10 @@ function inOfficialWords(fault: Error): Error {
 
 /** A separate function, so that the closure does not keep the batch in memory until the reply. */
 function readerOf<Result>({
+  operation,
   read,
-  resultWords,
-}: Pick<Form<unknown, Result>, "read" | "resultWords">): ReadResults<Result[]> {
+}: Pick<Form<unknown, Result>, "operation" | "read">): ReadResults<Result[]> {
+  const resultWords = operationResultSize[operation]! / 4;
   return (memory, at, count) => {
     const results: Result[] = [];
     for (let index = 0; index < count; index += 1) {

@@ -5,7 +5,7 @@
 import { isIP } from "node:net";
 import { tokenFault } from "../wire/access-messages.ts";
 import { credentialsFault, pemSizeMax } from "../wire/credentials.ts";
-import { unknownName } from "./short-records.ts";
+import { refuseUnknown } from "./options.ts";
 
 /** How the client verifies servers, and its own certificate. Each part is the content of a PEM file, not its path. */
 export interface TlsOptions {
@@ -43,11 +43,7 @@ export function tlsSettingsOf(options: unknown): TlsSettings {
   if (kindOf(options) !== "an object") {
     throw new TypeError(`tls must be an object such as { ca, cert, key }, got ${kindOf(options)}`);
   }
-  for (const name in options as object) {
-    if (!tlsNames.includes(name)) {
-      throw new TypeError(`tls: ${unknownName("option", name, tlsNames)}`);
-    }
-  }
+  refuseUnknown("tls", options as object, tlsNames);
   const { ca, cert, key, servername } = options as Record<keyof TlsOptions, unknown>;
   if (servername !== undefined && !isServerName(servername)) {
     throw new TypeError("tls.servername must be a host name or an IP address, without a port");

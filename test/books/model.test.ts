@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { Books, List, Report, ReportKind } from "../../src/books/index.ts";
 import type { BalanceOptions } from "../../src/books/types.ts";
 import { Rules } from "../../src/protocol/books/rules.ts";
+import type { Side } from "../../src/protocol/books/values.ts";
 import {
   branchSituations,
   idAt,
@@ -145,7 +146,15 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   const compareBalance = async (name: string, expected: Reports, at?: BalanceOptions) => {
     const balance = books.balance(name, code, at);
     if (rules.isMixed(name)) await expect(balance, name).rejects.toThrow("add side");
-    else expect(await balance, name).toEqual(expected.balance(name, false, sharedSide(name)));
+    else {
+      const usual = expected.balance(name);
+      const { incoming, ...sum } = expected.balance(
+        name,
+        false,
+        sharedSide(name) ?? (usual.side as Side),
+      );
+      expect(await balance, name).toEqual("incoming" in usual ? { ...sum, incoming } : sum);
+    }
   };
   for (const name of model.level < 5 ? [] : ["bank", workload.branch()]) {
     await compareBalance(name, present);

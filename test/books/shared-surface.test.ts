@@ -169,19 +169,6 @@ test.each([
   },
 );
 
-test.each([
-  [{ "credit:*": { max: null } }, ["credit:*"]],
-  [{ "credit:*": { max: { EUR: null } } }, ["credit:*"]],
-  [{ "credit:vip": { side: "debit", max: null } }, ["credit:vip"]],
-  [{ "credit:*": { min: null, max: "5" } }, undefined],
-] as const)("define says whether %j removes a shared limit", async (shared, removed) => {
-  const { books, warnings } = await open({ "credit:*": limited });
-  const part = { shared, revision: 1 };
-  expect((await books.define(part)).sharedRemoved).toEqual(removed);
-  expect(await books.define(part)).not.toHaveProperty("sharedRemoved");
-  expect(warnings).toEqual([]);
-});
-
 test("an interrupted count says to repeat define, which then finishes it", async () => {
   const { books, world } = await open();
   await books.post("cards", cards(600));

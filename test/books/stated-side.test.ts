@@ -142,13 +142,17 @@ test.each(["sellers:ada", "sellers:ada:earnings"])(
   },
 );
 
-test("a cursor of 0.2.0 continues on the stated side", async () => {
+test("a name with a type counts the holds of both sides, as its guards do", async () => {
   const { books } = await open();
+  await books.define({ accounts: { "sellers:ada": { type: "liability" } } });
   await trade(books, ["ada"]);
-  const { next } = await books.statement("bank", "USD").page({ limit: 1 });
-  const after = next!.replace(/_[\da-f]{24}$/, "");
-  const { items } = await books.statement("bank", "USD", { side: "credit" }).page({ after });
-  expect(items).toMatchObject([{ change: usd(30), balance: usd(-70) }]);
+  for (const at of [{}, { through: "9999-12-31" }]) {
+    const { incoming: _, ...stated } = await books.balance("sellers:ada", "USD", {
+      ...at,
+      side: "credit",
+    });
+    expect(await books.balance("sellers:ada", "USD", at)).toMatchObject(stated);
+  }
 });
 
 interface Move {

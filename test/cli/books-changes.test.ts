@@ -301,6 +301,6 @@ test("a shared limit is defined, changed, and shown beside its balance", async (
   expect(JSON.parse(stdout)).toEqual(await books.chart());
   expect((await define(stdout, "--dry-run")).stdout).toContain("would not change");
   expect(
-    (await define('{"revision": 1, "shared": {"wallets:*": {"max": null}}}', "--dry-run")).stderr,
-  ).toContain("removes a limit from the branches of wallets:*");
+    (await define('{"revision": 1, "shared": {"wallets:*": {"max": null}}}', "--dry-run")).stdout,
+  ).toMatch(/shared.max of wallets:\*: .* -> none/);
 });

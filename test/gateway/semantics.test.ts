@@ -433,7 +433,6 @@ test("a conditional PUT adds a shared limit, and its connection is not idle duri
   const lifting = { revision: 1, shared: { "wallets:*": { max: null } } };
   expect((await api.put(`${book}/chart?dryRun=true`, lifting)).body).toMatchObject({
     changes: [{ field: "revision" }, { field: "shared.max", to: null }],
-    sharedRemoved: ["wallets:*"],
   });
   const refused = await api.put(`${book}/entries/more`, { lines: pockets.slice(0, 1) });
   expect(refused.body).toMatchObject({ code: "above_maximum", account: ada });

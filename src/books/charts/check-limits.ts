@@ -16,6 +16,7 @@ import {
 import { Refused } from "../../protocol/books/refused.ts";
 import { lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 import { amountIn } from "../../protocol/books/shared.ts";
+import { anyNameOf, ruleAt } from "../input.ts";
 import type { ChartPart } from "../types.ts";
 
 type Section = "accounts" | "shared";
@@ -31,15 +32,13 @@ const nameOf = ({ section, pattern, field }: Place): string =>
   `the ${field} of ${pattern}${section === "shared" ? " in shared" : ""}`;
 
 function statedAt(chart: ChartPart | Chart | undefined, place: Place): LimitPart | undefined {
-  const rules: Record<string, Limits> = chart?.[place.section] ?? {};
-  return Object.hasOwn(rules, place.pattern) ? rules[place.pattern]![place.field] : undefined;
+  return ruleAt<Limits>(chart?.[place.section], place.pattern)?.[place.field];
 }
 
 /** The limits that may be in force at a place, the most exact first. */
 function inForceAt(rules: Rules, { section, pattern, field }: Place): (LimitPart | undefined)[] {
   if (section === "accounts") return [rules.inForce[pattern]![field]];
-  // No chart can spell out this part, so it stands for any other.
-  return rules.shared.matching(pattern.replaceAll("*", "\n")).map(({ rule }) => rule[field]);
+  return rules.shared.matching(anyNameOf(pattern)).map(({ rule }) => rule[field]);
 }
 
 function amountOf(limits: (LimitPart | undefined)[], { section }: Place, code: string) {

@@ -5,7 +5,6 @@
  * Invariant: nothing else of the wanted chart applies before its shared limits do. The first step adds only the declaration
  * to the old chart. So a call that is interrupted has loosened nothing, and its repetition goes on where it stopped.
  */
-import { RequestError } from "../../core/request-error.ts";
 import { type Chart, isObject, type SharedRule } from "../../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
@@ -14,13 +13,11 @@ import { countRows, writeCount } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import { Operation } from "../../protocol/operations.ts";
-import { textOf } from "../input.ts";
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
 import { contentOf } from "../transport/item.ts";
-import { isRequestError } from "../transport/outcome.ts";
+import { isRequestError, withOutcome } from "../transport/outcome.ts";
 import type { ChartPart } from "../types.ts";
-import { checkPattern } from "../writes/names.ts";
 import { mergedSharedLimit } from "./merge-limits.ts";
 
 type Shared = Chart["shared"];
@@ -33,17 +30,7 @@ export function mergedShared(
 ): Shared {
   if (!isObject(part)) return part ?? known?.shared;
   const merged = new Map<string, unknown>(Object.entries(known?.shared ?? {}));
-  const named = new Set<string>();
-  for (const [written, given] of Object.entries(part)) {
-    const pattern = textOf("a name", written, bookLimits.nameBytes);
-    if (named.has(pattern))
-      throw new Refused("malformed", `shared has ${pattern} twice, in different spellings`);
-    named.add(pattern);
-    if (given === null) {
-      const message = `${pattern} cannot leave shared; to remove one of its limits, give it null`;
-      throw new Refused("malformed", message);
-    }
-    checkPattern(pattern, known);
+  for (const [pattern, given] of Object.entries(part)) {
     trimLimits(given, currencies);
     const before = merged.get(pattern) as SharedRule | undefined;
     const { counting: _, ...rule } = { ...before, ...given, side: given.side ?? before?.side };
@@ -104,12 +91,11 @@ export async function countOlderAccounts(
 
 /** For a failure after the first step. The call has changed the book by then, whatever became of its last request. */
 export function interrupted(error: unknown): unknown {
-  if (error instanceof Error && !isRequestError(error))
-    error.message +=
-      "; the new patterns in shared stay declared, but without limits until you repeat define";
-  if (!isRequestError(error)) return error;
-  const { code, reason } = error;
-  const options = "cause" in error ? { cause: error.cause, reason } : { reason };
-  const message = `${error.message} The new shared limits may not be in force yet; repeat define, which goes on where it stopped.`;
-  return Object.assign(new RequestError(code, "unknown", "", options), { message });
+  // Other calls of the same request have this error too, so it is copied.
+  const later = withOutcome(withOutcome(error, "none"), "unknown");
+  if (later instanceof Error)
+    later.message += isRequestError(later)
+      ? " The new shared limits may not be in force yet; repeat define, which goes on where it stopped."
+      : "; the new patterns in shared stay declared, but without limits until you repeat define";
+  return later;
 }

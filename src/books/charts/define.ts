@@ -32,16 +32,25 @@ import { dayOf, Zone } from "../calendar.ts";
 import {
   canonicalJson,
   checkFields,
-  checkOptions,
   flagOf,
   malformed,
+  isDryRun,
   refuseFault,
+  ruleAt,
   textOf,
   tooLarge,
 } from "../input.ts";
+
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
-import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
+import type {
+  ChartChange,
+  ChartPart,
+  Defined,
+  Nullable,
+  NullableChart,
+  WriteOptions,
+} from "../types.ts";
 import { sendChange } from "../writes/change.ts";
 import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";
 import { checkLimits } from "./check-limits.ts";
@@ -56,7 +65,7 @@ import { addNames, droppedLimits } from "./dropped-limits.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { branchesThatNeedSide } from "./lost-sides.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
-import { checkSharedSides, patternsThatLoseLimits } from "./shared-changes.ts";
+import { checkSharedSides } from "./shared-sides.ts";
 import { checkOwnLimits, settingsThatMissBelow } from "./stored-settings.ts";
 import { checkGroupSides } from "./turned-groups.ts";
 
@@ -69,36 +78,13 @@ export interface DefineHooks {
 
 const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
 
-/** What one call has done towards new patterns in `shared`. */
-interface Progress {
-  /** The version of the chart with which it has declared them. */
-  declaredVersion: number | null;
-  hasCounted: boolean;
-}
-
 export async function define(
   channel: WriteChannel,
   part: NullableChart,
-  options: { dryRun?: boolean | undefined } = {},
-  hooks: DefineHooks = {},
+  options?: Nullable<WriteOptions>,
+  { check, counted }: DefineHooks = {},
 ): Promise<Defined> {
-  const progress: Progress = { declaredVersion: null, hasCounted: false };
-  try {
-    return await merge(channel, part, options, hooks, progress);
-  } catch (error) {
-    throw progress.declaredVersion !== null || progress.hasCounted ? interrupted(error) : error;
-  }
-}
-
-async function merge(
-  channel: WriteChannel,
-  part: NullableChart,
-  options: { dryRun?: boolean | undefined },
-  { check, counted }: DefineHooks,
-  progress: Progress,
-): Promise<Defined> {
-  checkOptions("the options", options, ["dryRun"]);
-  const dryRun = flagOf("dryRun", options.dryRun);
+  const dryRun = isDryRun(options);
   checkFields("a chart", part, partFields);
   const fields = Object.entries(JSON.parse(canonicalJson("a chart", part, bookLimits.chartBytes)));
   const { lockedThrough, ...given }: ChartPart = Object.fromEntries(
@@ -106,83 +92,110 @@ async function merge(
   );
   refuseFault(revisionFault(given.revision));
   const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
-  for (;;) {
-    const known = await channel.findChart();
-    if (known === null && hasMissingWord(channel.book)) throw missingRefusal("book", channel.book);
-    // The call's own declaration is no change that its caller has missed.
-    if (known?.version !== progress.declaredVersion) check?.(known);
-    const before = known?.rules.chart;
-    if (given.revision !== undefined && given.revision < (before?.revision ?? 0))
-      return { changes: [], unlimited: [], newerRevision: before!.revision! };
-    if (locked > (known?.lockedThrough ?? 0)) {
-      throw new Refused(
-        "malformed",
-        `a chart locks nothing; leave out lockedThrough, and lock through ${dayText(locked)} separately`,
-      );
-    }
-    if (known === null && given.zone === undefined) {
-      throw new Refused(
-        "malformed",
-        `the ledger has no book "${channel.book}" yet, so zone must be given, such as "Europe/Berlin" or "UTC"`,
-      );
-    }
-    if (before?.inherit && given.inherit === false) {
-      throw new Refused(
-        "chart_conflict",
-        "inherit cannot be turned off; to remove the limit of a pattern, give it null",
-      );
-    }
-    const after = mergedChart(before, given);
-    const conflict = known?.rules.conflict(after) ?? null;
-    if (conflict !== null) throw new Refused("chart_conflict", conflict);
-    const json = jsonOf(after);
-    const rules = new Rules(after, rulesInForce(after));
-    const gained = (known?.rules.shared ?? new SharedRules()).gainedBy(after.shared);
-    for (const pattern of gained) checkCoversAccounts(pattern, rules);
-    if (channel.strictness !== "copying") checkSharedSides(known?.rules, rules);
-    const changes = changesOf(known?.rules, rules);
-    const stated = { ...given, accounts: spelt(given.accounts), shared: spelt(given.shared) };
-    checkLimits(known?.rules, rules, stated);
-    const unlimited = droppedLimits(known?.rules, rules, stated, dryRun);
-    if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
-    const added = known === null ? undefined : rules.currencies[known.currencies.length];
-    if (added !== undefined && channel.strictness !== "copying")
-      await checkOwnLimits(channel, added);
-    if (dryRun && known !== null) await addNames(channel, unlimited, rules);
-    const sharedRemoved = known === null ? [] : patternsThatLoseLimits(known.rules, rules);
-    // A rule may state what it has inherited so far, which only matters when the wider limit changes.
-    const restates =
-      (after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts)) ||
-      !isDeepStrictEqual(before?.shared, after.shared);
-    const writes = !dryRun && (changes.length > 0 || restates);
-    if (writes && before !== undefined && gained.length > 0) {
-      const declared = declaring(before, after, gained);
-      if (declared !== null) {
-        if (await store(channel, known, jsonOf(declared)))
-          progress.declaredVersion = known!.version + 1;
-        continue;
+  // What this call has done towards new patterns in `shared`. It has declared them with that version of the chart.
+  let declaredVersion: number | null = null;
+  let hasCounted = false;
+  try {
+    for (;;) {
+      const known = await channel.findChart();
+      if (known === null && hasMissingWord(channel.book))
+        throw missingRefusal("book", channel.book);
+      // The call's own declaration is no change that its caller has missed.
+      if (known?.version !== declaredVersion) check?.(known);
+      const before = known?.rules.chart;
+      if (given.revision !== undefined && given.revision < (before?.revision ?? 0))
+        return { changes: [], unlimited: [], newerRevision: before!.revision! };
+      checkPart(channel.book, known, given, locked);
+      const stated = { ...given };
+      if (given.accounts) stated.accounts = spelt("accounts", given.accounts, before);
+      if (given.shared) stated.shared = spelt("shared", given.shared, before);
+      const after = mergedChart(before, stated);
+      const conflict = known?.rules.conflict(after) ?? null;
+      if (conflict !== null) throw new Refused("chart_conflict", conflict);
+      const json = jsonOf(after);
+      const rules = new Rules(after, rulesInForce(after));
+      const gained = (known?.rules.shared ?? new SharedRules()).gainedBy(after.shared);
+      for (const pattern of gained) checkCoversAccounts(pattern, rules);
+      if (channel.strictness !== "copying") checkSharedSides(known?.rules, rules);
+      const changes = changesOf(known?.rules, rules);
+      checkLimits(known?.rules, rules, stated);
+      const unlimited = droppedLimits(known?.rules, rules, stated, dryRun);
+      if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
+      const added = known === null ? undefined : rules.currencies[known.currencies.length];
+      if (added !== undefined && channel.strictness !== "copying")
+        await checkOwnLimits(channel, added);
+      if (dryRun && known !== null) await addNames(channel, unlimited, rules);
+      // A rule may state what it has inherited so far, which only matters when the wider limit changes.
+      const restates =
+        (after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts)) ||
+        !isDeepStrictEqual(before?.shared, after.shared);
+      const writes = !dryRun && (changes.length > 0 || restates);
+      if (writes && before !== undefined && gained.length > 0) {
+        const declared = declaring(before, after, gained);
+        if (declared !== null) {
+          if (await store(channel, known, jsonOf(declared))) declaredVersion = known!.version + 1;
+          continue;
+        }
+        await countOlderAccounts(channel, () => {
+          hasCounted = true;
+          counted?.();
+        });
       }
-      await countOlderAccounts(channel, () => {
-        progress.hasCounted = true;
-        counted?.();
-      });
+      if (writes && !(await store(channel, known, json))) continue;
+      const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
+      const missBelow = dryRun && known !== null ? await settingsThatMissBelow(channel) : [];
+      return {
+        changes,
+        unlimited,
+        ...(needSide.length > 0 && { needSide }),
+        ...(missBelow.length > 0 && { missBelow }),
+      };
     }
-    if (writes && !(await store(channel, known, json))) continue;
-    const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
-    const missBelow = dryRun && known !== null ? await settingsThatMissBelow(channel) : [];
-    return {
-      changes,
-      unlimited,
-      ...(needSide.length > 0 && { needSide }),
-      ...(missBelow.length > 0 && { missBelow }),
-      ...(sharedRemoved.length > 0 && { sharedRemoved }),
-    };
+  } catch (error) {
+    throw declaredVersion !== null || hasCounted ? interrupted(error) : error;
   }
 }
 
-/** With each pattern as the chart stores it. */
-const spelt = <T>(rules: Record<string, T> = {}): Record<string, T> =>
-  Object.fromEntries(Object.entries(rules).map(([text, rule]) => [text.normalize(), rule]));
+/** @param locked - The day in its `lockedThrough`, or 0. */
+function checkPart(book: string, known: KnownChart | null, given: ChartPart, locked: number): void {
+      if (locked > (known?.lockedThrough ?? 0)) {
+        throw new Refused(
+          "malformed",
+          `a chart locks nothing; leave out lockedThrough, and lock through ${dayText(locked)} separately`,
+        );
+      }
+      if (known === null && given.zone === undefined) {
+        throw new Refused(
+          "malformed",
+          `the ledger has no book "${book}" yet, so zone must be given, such as "Europe/Berlin" or "UTC"`,
+        );
+      }
+      if (known?.rules.chart.inherit && given.inherit === false) {
+        throw new Refused(
+          "chart_conflict",
+          "inherit cannot be turned off; to remove the limit of a pattern, give it null",
+        );
+      }
+}
+
+/** The rules of a section by their patterns as the chart stores them. What has the wrong form passes through. */
+function spelt<T>(section: "accounts" | "shared", rules: T, known: Chart | undefined): T {
+  if (!isObject(rules)) return rules;
+  const byPattern = new Map<string, unknown>();
+  for (const [written, rule] of Object.entries(rules)) {
+    const pattern = textOf("a name", written, bookLimits.nameBytes);
+    const [place, stays] =
+      section === "shared"
+        ? ["shared", "cannot leave shared; to remove one of its limits, give it null"]
+        : ["the chart", "cannot be removed; give it the limits it needs"];
+    if (byPattern.has(pattern))
+      refuseFault(`${place} has ${pattern} twice, in different spellings`);
+    if (rule === null) refuseFault(`${pattern} ${stays}`);
+    checkPattern(pattern, known);
+    byPattern.set(pattern, rule);
+  }
+  return Object.fromEntries(byPattern) as T;
+}
 
 const jsonOf = (chart: Chart): string =>
   textOf("a chart", chartJson(chart), bookLimits.chartBytes, false);
@@ -214,35 +227,23 @@ async function store(
   return true;
 }
 
-const ruleOf = (rules: Chart["accounts"] | undefined, pattern: string): Rule | undefined =>
-  rules !== undefined && Object.hasOwn(rules, pattern) ? rules[pattern] : undefined;
-
 /** Whatever has the wrong form passes through the merge, so that `chartFault` names it. */
 function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
   // A stored chart without `inherit` has not kept its nulls, so inheriting would end intended overdrafts.
   const { revision, ...chart } = { ...(known ?? { inherit: true }), ...part } as Chart;
   if (isObject(chart.currencies)) chart.currencies = { ...known?.currencies, ...chart.currencies };
   if (isObject(chart.accounts) && isObject(chart.currencies)) {
-    const given = new Map<string, Rule>();
-    for (const [written, rule] of Object.entries(part.accounts ?? {})) {
-      const pattern = textOf("a name", written, bookLimits.nameBytes);
-      if (given.has(pattern))
-        throw new Refused("malformed", `the chart has ${pattern} twice, in different spellings`);
-      if (rule === null)
-        throw new Refused("malformed", `${pattern} cannot be removed; give it the limits it needs`);
-      checkPattern(pattern, known);
-      trimLimits(rule, chart.currencies);
-      given.set(pattern, rule as Rule);
-    }
+    const given = (part.accounts ?? {}) as Chart["accounts"];
+    for (const rule of Object.values(given)) trimLimits(rule, chart.currencies);
     const codes = Object.keys(chart.currencies);
     const added = codes.filter((code) => !Object.hasOwn(known?.currencies ?? {}, code));
     const currencies = { decimals: chart.currencies, all: codes, added };
     const amounts = new AmountCount();
     // A new currency also changes the rules that the part omits.
-    const all = Object.keys({ ...known?.accounts, ...Object.fromEntries(given) });
+    const all = Object.keys({ ...known?.accounts, ...given });
     chart.accounts = Object.fromEntries(
       all.map((name) => {
-        const rule = mergedRule(ruleOf(known?.accounts, name), given.get(name), currencies);
+        const rule = mergedRule(ruleAt(known?.accounts, name), ruleAt(given, name), currencies);
         if (isObject(rule)) for (const field of limitFields) amounts.add(rule[field]);
         return [name, chart.inherit || !isObject(rule) ? rule : withoutNulls(rule)];
       }),
@@ -312,7 +313,7 @@ function changesOf(known: Rules | undefined, { chart: after, inForce }: Rules): 
   }
   for (const [pattern, rule] of Object.entries(inForce)) {
     for (const field of ["type", ...limitFields] as const)
-      compare({ field, of: pattern }, ruleOf(known?.inForce, pattern)?.[field], rule[field]);
+      compare({ field, of: pattern }, ruleAt(known?.inForce, pattern)?.[field], rule[field]);
   }
   for (const [pattern, rule] of Object.entries(after.shared ?? {})) {
     if (rule.counting) continue;

@@ -3,6 +3,7 @@
  * and is refused without it (../writes/unclear-guards.ts), even if the branch never gets such an account.
  */
 import { lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
+import { anyNameOf } from "../input.ts";
 
 /** Large charts could make millions of pairs. */
 const [candidatesMax, listedMax] = [1024, 100];
@@ -20,8 +21,7 @@ export function branchesThatNeedSide(before: Rules, after: Rules): string[] {
   const found = new Set<string>();
   let candidates = 0;
   const add = (branch: string): void => {
-    // No chart can spell out this part, so it stands for any other.
-    const name = branch.replaceAll("*", "\n");
+    const name = anyNameOf(branch);
     candidates += 1;
     if (candidates > candidatesMax || !after.isMixed(name)) return;
     if (before.hasBranch(name) && !before.isMixed(name)) found.add(branch);

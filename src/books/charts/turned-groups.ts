@@ -1,6 +1,6 @@
 /**
  * Refuses a chart that would change the sign of a group. A group counts on the side of its name's type, or else on that of
- * its first account. So a rule that first gives the name a type must agree with that account.
+ * its accounts, of which the ledger takes the first. So a rule that first gives the name a type must agree with that account.
  *
  * Accounts are read only if the chart allows some of the other side below a new rule, which is rare.
  */

@@ -1,7 +1,7 @@
 /**
  * The balance of a name or pattern: the sum of the accounts that it selects (selection.ts).
  *
- * Invariant: with a stated side, no figure depends on the accounts' types or on the order in which they were opened.
+ * Invariant: the holds of all accounts count, as they do for a guard. No figure depends on the order of their opening.
  */
 
 import { sideOf } from "../../protocol/books/account-types.ts";
@@ -10,14 +10,12 @@ import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
 import { accountTotals, incomingTag, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
 import { type Currency, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Side } from "../../protocol/books/values.ts";
-import { checkOptions, flagOf, sideNeeded } from "../input.ts";
+import { flagOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { BalanceOptions } from "../types.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
-import { type Selection, selectionOf } from "./selection.ts";
+import { type Selection, selectionOf, sideOfSum } from "./selection.ts";
 import { forEachAccount, netAt, periodOf, sides, signOfSide, statedSide } from "./totals.ts";
-
-export const balanceFields = ["through", "knownAt", "exact", "side"];
 
 type BySide = Record<Side, bigint>;
 
@@ -31,11 +29,12 @@ export class Totals {
   version = 0n;
   /** Undefined if it has no account. */
   firstType: AccountType | undefined;
-  /** By the side of the accounts' types. */
-  readonly held = zeros();
-  readonly incoming = zeros();
-  /** The `TotalsFlag`s of any account. */
-  flags = 0;
+  /** What holds would debit and credit to them. What they would add is there only if the query has asked for it. */
+  readonly reserved = zeros();
+  /** The ledger could not list what holds would add, because the moment is past, or an account has changed between two pages. */
+  lacksIncoming = false;
+  /** The sides of the accounts' types. */
+  readonly hasSide = { debit: false, credit: false };
 
   /** Adds the `accountTotals` at words[at]. */
   add(type: AccountType, words: Uint32Array, at: number): this {
@@ -43,25 +42,14 @@ export class Totals {
     this.firstType ??= type;
     const version = wideAt(words, at + accountTotals.version);
     this.net += netAt(words, at + accountTotals.through);
-    this.held[side] += unitsAt(words, at + accountTotals.held);
+    this.hasSide[side] = true;
+    this.reserved[opposite(side)] += unitsAt(words, at + accountTotals.held);
     const flags = words[at + accountTotals.type]!;
-    this.flags |= flags & (TotalsFlag.hasIncoming | TotalsFlag.lacksIncoming);
+    this.lacksIncoming ||= (flags & TotalsFlag.lacksIncoming) !== 0;
     if ((flags & TotalsFlag.hasIncoming) !== 0)
-      this.incoming[side] += unitsAt(words, at + accountTotals.words);
+      this.reserved[side] += unitsAt(words, at + accountTotals.words);
     if (version > this.version) this.version = version;
     return this;
-  }
-
-  /** What holds would debit and credit to all accounts. Null if the ledger has not listed all that is incoming. */
-  get reserved(): BySide | null {
-    if (this.firstType !== undefined && this.flags !== TotalsFlag.hasIncoming) return null;
-    const { held, incoming } = this;
-    return { debit: incoming.debit + held.credit, credit: held.debit + incoming.credit };
-  }
-
-  get mayHaveHolds(): boolean {
-    const { reserved } = this;
-    return reserved === null || !isZero(reserved);
   }
 }
 
@@ -75,7 +63,7 @@ export interface Listed {
 /** Reads balances in one currency, at the times that a caller has asked for. */
 export class BalanceReader {
   readonly period: ReturnType<typeof periodOf>;
-  private readonly showsIncoming: boolean;
+  readonly showsIncoming: boolean;
 
   constructor(
     private readonly channel: ReadChannel,
@@ -116,138 +104,80 @@ export class BalanceReader {
     return { selection, totals, knownAt };
   }
 
-  /** Without a stated side. Null if `wants` declines the available amount. */
-  async balanceOf(listed: Listed, wants = (_: bigint) => true): Promise<Balance | null> {
-    const { selection, totals, knownAt } = listed;
-    const type = selection.type(this.channel, totals.firstType);
-    const side = sideOf(type ?? "asset");
-    const then = this.momentOfHolds(listed, totals.held[side] !== 0n);
-    const held = then === null ? totals.held[side] : await this.heldAt(then, listed, side);
-    const posted = signOfSide(side) * totals.net;
-    if (!wants(posted - held)) return null;
-    // An account has changed between two pages.
-    const incoming =
-      (totals.flags & TotalsFlag.lacksIncoming) === 0
-        ? totals.incoming[side]
-        : (await this.reservedAt(knownAt, selection, side))[side];
-    return this.shown(
-      totals,
-      posted,
-      held,
-      this.showsIncoming ? incoming : undefined,
-      type && side,
-    );
-  }
-
-  /** With a stated side, the holds of all accounts count, as they do for a guard. */
-  async balanceOn(side: Side, listed: Listed): Promise<Balance> {
-    const { selection, totals } = listed;
-    const then = this.momentOfHolds(listed, totals.mayHaveHolds);
-    const past = then === null ? totals : await this.totalsAt(then, selection);
-    const reserved = past.reserved ?? (await this.reservedAt(then ?? listed.knownAt, selection));
-    if (then !== null && !isZero(reserved)) {
-      const ended = await this.endedSince(then, listed);
-      for (const each of sides) reserved[each] -= ended[each];
-    }
-    const posted = signOfSide(side) * totals.net;
-    return this.shown(totals, posted, reserved[opposite(side)], reserved[side], side);
-  }
-
-  private shown(
-    { version }: Totals,
-    posted: bigint,
-    held: bigint,
-    incoming: bigint | undefined,
-    side: Side | undefined,
-  ): Balance {
+  /** Null if `wants` declines the available amount. @param side - Undefined if it has no account. */
+  async balanceOf(listed: Listed, side: Side | undefined, wants = (_: bigint) => true) {
     const { currency } = this;
+    const positive = side ?? "debit";
+    const reserved = await this.reservedOf(listed);
+    const posted = signOfSide(positive) * listed.totals.net;
+    const held = reserved[opposite(positive)];
+    if (!wants(posted - held)) return null;
     return {
       posted: moneyText(posted, currency),
       held: moneyText(held, currency),
       available: moneyText(posted - held, currency),
-      ...(incoming !== undefined && { incoming: moneyText(incoming, currency) }),
-      version: momentText(version),
+      ...(this.showsIncoming && { incoming: moneyText(reserved[positive], currency) }),
+      version: momentText(listed.totals.version),
       ...(side && { side }),
     };
   }
 
+  private async reservedOf(listed: Listed): Promise<BySide> {
+    const { channel, currency, period } = this;
+    const { selection, knownAt } = listed;
+    const then = this.momentOfHolds(listed);
+    const query = { ...this.query, through: dayMax };
+    const { totals } = then === null ? listed : await this.list(selection, then, query);
+    const { prefix } = selection;
+    const reserved = totals.lacksIncoming
+      ? await sumOf(reservedAt(channel, prefix, currency.code, then ?? knownAt), selection)
+      : totals.reserved;
+    if (then === null || isZero(reserved)) return reserved;
+    const times = { then, day: period.through, knownAt };
+    const ended = await sumOf(endedSince(channel, prefix, currency.code, times), selection);
+    return { debit: reserved.debit - ended.debit, credit: reserved.credit - ended.credit };
+  }
+
   /** The moment whose open holds count. Null if the listed totals have just those. */
-  private momentOfHolds({ totals, knownAt }: Listed, mayHaveHolds: boolean): bigint | null {
+  private momentOfHolds({ totals, knownAt }: Listed): bigint | null {
     const { channel, period } = this;
+    const mayHaveHolds = totals.lacksIncoming || !isZero(totals.reserved);
     const end = period.through < dayMax ? channel.chart!.zone.endOf(period.through) : knownAt;
     // At a moment that the caller has chosen, holds may be overdue. The ledger ends them before it tells the present.
     if (end >= totals.version && (!mayHaveHolds || knownAt !== period.knownAt)) return null;
     return end > knownAt ? knownAt : end > 0n ? end : 1n;
   }
+}
 
-  private async totalsAt(then: bigint, selection: Selection): Promise<Totals> {
-    const query = { currency: this.currency.number, through: dayMax, tags: [incomingTag] };
-    return (await this.list(selection, then, query)).totals;
-  }
-
-  /** Of the accounts of one side. */
-  private async heldAt(then: bigint, listed: Listed, side: Side): Promise<bigint> {
-    const past = await this.totalsAt(then, listed.selection);
-    const held = past.held[side];
-    if (held === 0n) return held;
-    return held - (await this.endedSince(then, listed, side))[opposite(side)];
-  }
-
-  private reservedAt(moment: bigint, selection: Selection, only?: Side): Promise<BySide> {
-    const all = reservedAt(this.channel, selection.prefix, this.currency.code, moment);
-    return this.sumOf(all, selection, only);
-  }
-
-  private endedSince(then: bigint, listed: Listed, only?: Side): Promise<BySide> {
-    const { channel, currency, period } = this;
-    const { selection, knownAt } = listed;
-    const times = { then, day: period.through, knownAt };
-    const all = endedSince(channel, selection.prefix, currency.code, times);
-    return this.sumOf(all, selection, only);
-  }
-
-  /**
-   * What the holds would debit and credit to the selected accounts.
-   * @param only - Leaves out the accounts of the other side.
-   */
-  private async sumOf(
-    all: AsyncIterable<Reserved>,
-    selection: Selection,
-    only: Side | undefined,
-  ): Promise<BySide> {
-    const counts = (account: string): boolean =>
-      selection.has(account) &&
-      (only === undefined || sideOf(this.channel.chart!.rules.of(account)!.type) === only);
-    const sum = zeros();
-    for await (const reserved of all)
-      for (const side of sides) if (counts(reserved[side])) sum[side] += reserved.units;
-    return sum;
-  }
+/** What the holds would debit and credit to the selected accounts. */
+async function sumOf(all: AsyncIterable<Reserved>, selection: Selection): Promise<BySide> {
+  const sum = zeros();
+  for await (const reserved of all)
+    for (const side of sides) if (selection.has(reserved[side])) sum[side] += reserved.units;
+  return sum;
 }
 
 export async function balance(
   channel: ReadChannel,
   account: string,
   code: string,
-  at: BalanceOptions = {},
+  at: BalanceOptions,
 ): Promise<Balance> {
-  checkOptions("the options", at, balanceFields);
   const selection = selectionOf("the account", account, flagOf("exact", at.exact));
   const stated = statedSide(at.side);
   const currency = channel.withChart((chart) => chart.currency(code));
   const unit = currency instanceof Promise ? await currency : currency;
-  const { chart } = channel;
-  const expected = stated ?? selection.side(chart!.rules);
-  const reader = new BalanceReader(channel, unit, expected ? { ...at, side: expected } : at);
+  const reader = new BalanceReader(channel, unit, at);
   // A misspelt pattern is refused before it costs a scan.
   if (account.includes("*")) await selection.check(channel);
   const listed = await reader.list(selection);
-  if (listed.totals.firstType === undefined) await selection.check(channel);
+  const { firstType, hasSide } = listed.totals;
+  if (firstType === undefined) await selection.check(channel);
   // The read has brought the chart up to date.
-  const side =
-    chart === channel.chart ? expected : (stated ?? selection.side(channel.chart!.rules));
-  if (side === null) throw sideNeeded(account);
-  if (side !== undefined && side !== expected)
-    return balance(channel, account, code, { ...at, side });
-  return side === undefined ? (await reader.balanceOf(listed))! : reader.balanceOn(side, listed);
+  const side = stated ?? sideOfSum(selection, channel.chart!.rules, firstType);
+  if (reader.showsIncoming || side === undefined || !hasSide[opposite(side)])
+    return (await reader.balanceOf(listed, side))!;
+  // What holds would add to an account of the other side, they would take from the sum.
+  const { incoming: _, ...past } = await balance(channel, account, code, { ...at, side });
+  return past;
 }

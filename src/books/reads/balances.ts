@@ -2,19 +2,17 @@
  * Finds accounts by their balance. No index knows balances, so it is a scan (scan.ts): of the totals of a branch, or of
  * the names that have some tags. Each item is what `balance` with `exact` gives at the scan's moment.
  */
+import { sideOf } from "../../protocol/books/account-types.ts";
 import { ItemKind } from "../../protocol/books/format.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
 import { malformed, tagTexts } from "../input.ts";
 import { amountOf } from "../money.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import type { AccountBalance, BalanceFilter, Scan } from "../types.ts";
+import type { BalanceFilter } from "../types.ts";
 import { BalanceReader, Totals } from "./balance.ts";
 import { namesSource, type Source } from "./lists.ts";
-import { scanOf } from "./scan.ts";
 import { selectionOf, selectName } from "./selection.ts";
 import { readTotals } from "./totals.ts";
-
-export const balanceFilterFields = ["match", "tags", "min", "max", "through", "knownAt"];
 
 /** A list of names has no totals. */
 interface Candidate {
@@ -31,45 +29,39 @@ function boundOf(what: string, money: unknown, currency: Currency): bigint | und
   return amountOf(what, money, { currency: same }).units;
 }
 
-export function balances(
-  channel: ReadChannel,
-  code: string,
-  given: BalanceFilter = {},
-): Scan<AccountBalance> {
-  return scanOf(channel, given, balanceFilterFields, async (filter) => {
-    const { match, through, knownAt } = filter;
-    const selection = match === undefined ? selectName("", false) : selectionOf("match", match);
-    const tags = tagTexts(filter.tags);
-    const currency = await channel.withChart((chart) => chart.currency(code));
-    const [min, max] = [boundOf("min", filter.min, currency), boundOf("max", filter.max, currency)];
-    const wants = (units: bigint): boolean => units >= (min ?? units) && units <= (max ?? units);
-    const reader = new BalanceReader(channel, currency, { through, knownAt });
-    await selection.check(channel);
-    const { prefix } = selection;
-    const source: Source<Candidate> =
-      tags.length > 0
-        ? namesSource(prefix, tags, (name) => (selection.has(name) ? { name } : null))
-        : {
-            query: { kind: ItemKind.listTotals, text: prefix, ...reader.query },
-            read: (items) =>
-              readTotals(items, (name, type, words, at) =>
-                selection.has(name) ? { name, totals: new Totals().add(type, words, at) } : null,
-              ),
-          };
-    const select = async ({ name, totals }: Candidate, moment: bigint) => {
-      const own = selectName(name, true);
-      const listed = totals
-        ? { selection: own, totals, knownAt: moment }
-        : await reader.list(own, moment);
-      if (listed.totals.firstType === undefined) return null;
-      const balance = await reader.balanceOf(listed, wants);
-      return balance && { account: name, ...balance };
-    };
-    return {
-      source: { ...source, query: { ...source.query, knownAt: reader.period.knownAt } },
-      terms: [code, match, min, max, through, reader.period.knownAt].map((term) => `${term ?? ""}`),
-      select: (candidates: Candidate[], moment: bigint) =>
-        Promise.all(candidates.map((one) => select(one, moment))),
-    };
-  });
+export async function balanceSearch(channel: ReadChannel, code: string, filter: BalanceFilter) {
+  const { match, through, knownAt } = filter;
+  const selection = match === undefined ? selectName("", false) : selectionOf("match", match);
+  const tags = tagTexts(filter.tags);
+  const currency = await channel.withChart((chart) => chart.currency(code));
+  const [min, max] = [boundOf("min", filter.min, currency), boundOf("max", filter.max, currency)];
+  const wants = (units: bigint): boolean => units >= (min ?? units) && units <= (max ?? units);
+  const reader = new BalanceReader(channel, currency, { through, knownAt });
+  await selection.check(channel);
+  const { prefix } = selection;
+  const source: Source<Candidate> =
+    tags.length > 0
+      ? namesSource(prefix, tags, (name) => (selection.has(name) ? { name } : null))
+      : {
+          query: { kind: ItemKind.listTotals, text: prefix, ...reader.query },
+          read: (items) =>
+            readTotals(items, (name, type, words, at) =>
+              selection.has(name) ? { name, totals: new Totals().add(type, words, at) } : null,
+            ),
+        };
+  const select = async ({ name, totals }: Candidate, moment: bigint) => {
+    const own = selectName(name, true);
+    const listed = totals
+      ? { selection: own, totals, knownAt: moment }
+      : await reader.list(own, moment);
+    if (listed.totals.firstType === undefined) return null;
+    const balance = await reader.balanceOf(listed, sideOf(listed.totals.firstType), wants);
+    return balance && { account: name, ...balance };
+  };
+  return {
+    source: { ...source, query: { ...source.query, knownAt: reader.period.knownAt } },
+    terms: [code, match, min, max, through, reader.period.knownAt].map((term) => `${term ?? ""}`),
+    select: (candidates: Candidate[], moment: bigint) =>
+      Promise.all(candidates.map((one) => select(one, moment))),
+  };
 }

@@ -1,17 +1,9 @@
 /** Reads single entries, and gives all entries their true state. */
-import { type Content, checkReply } from "../../protocol/books/content.ts";
-import {
-  finalLines,
-  leftBy,
-  nettingEntries,
-  readEntry,
-  skipRecord,
-} from "../../protocol/books/decode.ts";
-import { EntryView, entryDateWord, entrySecondsWord } from "../../protocol/books/entry.ts";
-import { EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
+import { checkReply } from "../../protocol/books/content.ts";
+import { finalLines, leftBy, nettingEntries, readEntry } from "../../protocol/books/decode.ts";
+import { ItemKind } from "../../protocol/books/format.ts";
 import { limitByChain } from "../../protocol/books/reversible.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
-import { isBare, isUndone } from "../../protocol/books/undone.ts";
 import type { Entry } from "../../protocol/books/values.ts";
 import { momentOf } from "../calendar.ts";
 import type { ReadChannel } from "../transport/channel.ts";
@@ -58,66 +50,6 @@ export async function* entriesOf(
       yield entry!;
     }
   }
-}
-
-async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView | null> {
-  const page = await channel.read({ kind: ItemKind.readEntry, text: key });
-  if (page.count === 0) return null;
-  const reader = page.items();
-  const stored = new EntryView();
-  return stored.openRecord(reader.memory, skipRecord(reader)) ? stored : null;
-}
-
-/** Whether the ledger would take this content for a retry of the entry with this key. */
-export async function repeatsStored(
-  channel: ReadChannel,
-  key: string,
-  { memory, at, end }: Content,
-): Promise<boolean> {
-  const stored = await storedEntry(channel, key);
-  if (stored === null) return false;
-  const retry = new EntryView();
-  retry.open(memory, at, end);
-  return retry.repeats(stored.memory.words, stored.at, stored.end - stored.at);
-}
-
-/**
- * A caller posts an empty entry to learn whether its key has booked something, and takes `key_reused` for a yes. So it
- * repeats an undone entry, and also the one with only a date that an undo of release 0.3.0 has left.
- */
-export async function repeatsUndone(
-  channel: ReadChannel,
-  key: string,
-  { memory, at, end }: Content,
-): Promise<boolean> {
-  const empty = new EntryView();
-  empty.open(memory, at, end);
-  if (empty.moves.lines > 0 || empty.has(linkFlags)) return false;
-  const stored = await storedEntry(channel, key);
-  if (stored === null) return false;
-  return isUndone(stored) || (isBare(stored) && isBare(empty) && empty.date === 0);
-}
-
-/**
- * The ledger takes the retries of two kinds of copies for other entries. An import gives an open hold only the seconds
- * that are left of it. The copy of a release states the day to which a lock had moved its original.
- */
-export async function repeatsCopy(
-  channel: ReadChannel,
-  key: string,
-  { memory, at, end }: Content,
-): Promise<boolean> {
-  const retry = new EntryView();
-  retry.open(memory, at, end);
-  const word = retry.releases ? entryDateWord : entrySecondsWord;
-  const asked = memory.words[at + word]!;
-  if (asked === 0) return false;
-  const stored = await storedEntry(channel, key);
-  if (!stored?.has(EntryFlag.copied)) return false;
-  const copy = stored.memory.words.slice(stored.at, stored.end);
-  if (retry.releases ? copy[word]! < asked : copy[word]! > asked) return false;
-  copy[word] = asked;
-  return retry.repeats(copy, 0, copy.length);
 }
 
 type Stated = Pick<Entry, "state" | "followers" | "reversible">;

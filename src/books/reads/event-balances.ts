@@ -13,14 +13,12 @@ import { checkReply } from "../../protocol/books/content.ts";
 import { readPosted } from "../../protocol/books/decode.ts";
 import { ItemKind } from "../../protocol/books/format.ts";
 import { CallLimits } from "../transport/call-limits.ts";
-import { Channel } from "../transport/channel.ts";
+import { Channel, lookUpAll } from "../transport/channel.ts";
 import { StoppableChannel } from "../transport/stoppable-channel.ts";
 import type { CallOptions } from "../types.ts";
 
 /** A limit for pages with balances, which are many times as large as their records. */
 export const balancesPageEvents = 1000;
-/** Entries that wait for their balances together. */
-const lookupsMax = 256;
 
 type EntryEvent = Extract<FeedEvent, { type: "record" }> & { data: { type: "entry" } };
 
@@ -37,17 +35,14 @@ export function withBalances(read: ReadEvents, channelOf: (book: string) => Chan
       event.balances = readPosted(page.items(), channel.chart!).balances;
     });
   };
-  const addAll = async (entries: readonly EntryEvent[], limits: CallOptions): Promise<void> => {
-    for (let at = 0; at < entries.length; at += lookupsMax)
-      await Promise.all(entries.slice(at, at + lookupsMax).map((event) => addTo(event, limits)));
-  };
   return async (options = {}) => {
     const historyOf = (cursor: string): string => parseCursor(cursor, options.book ?? "").history;
     for (;;) {
       const page = await read(options);
       const entries = page.events.filter(isEntry);
       if (entries.length === 0) return page;
-      const [added] = await Promise.allSettled([addAll(entries, options)]);
+      const adding = lookUpAll(entries, (event) => addTo(event, options));
+      const [added] = await Promise.allSettled([adding]);
       // From the page's beginning, so that `HistoryChanged` offers a cursor that skips nothing.
       const again = await read({ ...options, limit: 0 });
       if (historyOf(again.cursor) !== historyOf(page.cursor)) continue;

@@ -2,42 +2,38 @@
 import type { Entry } from "../../protocol/books/values.ts";
 import { malformed, textOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import type { AccountSearch, EntrySearch, NamedAccount, Scan } from "../types.ts";
-import { accountFilterFields, accountSource, entryFilterFields, entrySource } from "./lists.ts";
+import type { AccountSearch, EntrySearch, NamedAccount } from "../types.ts";
+import { accountSource, entrySource } from "./lists.ts";
 import { amountMatcher, wordMatcher } from "./matchers.ts";
-import { scanOf } from "./scan.ts";
 
 const textBytesMax = 256;
 
-export function findEntries(channel: ReadChannel, given: EntrySearch = {}): Scan<Entry> {
-  const fields = [...entryFilterFields, "text", "amount"];
-  return scanOf(channel, given, fields, async ({ text = "", amount, ...filter }) => {
-    const hasWords = wordMatcher(textOf("text", text, textBytesMax));
-    const hasAmount = amount === undefined ? () => true : await checkedAmount(channel, amount);
-    const matches = ({ key, memo, lines, tags = {} }: Entry): boolean =>
-      hasWords([memo, ...lines.map((line) => line.memo)], [key, ...Object.values(tags)]) &&
-      hasAmount(lines);
-    const source = await entrySource(channel, filter);
-    return {
-      source,
-      terms: [text, amount ?? ""],
-      select: (entries: Entry[]) => entries.map((entry) => (matches(entry) ? entry : null)),
-      finish: source.finish,
-    };
-  });
+export async function entrySearch(
+  channel: ReadChannel,
+  { text = "", amount, ...filter }: EntrySearch,
+) {
+  const hasWords = wordMatcher(textOf("text", text, textBytesMax));
+  const hasAmount = amount === undefined ? () => true : await checkedAmount(channel, amount);
+  const matches = ({ key, memo, lines, tags = {} }: Entry): boolean =>
+    hasWords([memo, ...lines.map((line) => line.memo)], [key, ...Object.values(tags)]) &&
+    hasAmount(lines);
+  const source = await entrySource(channel, filter);
+  return {
+    source,
+    terms: [text, amount ?? ""],
+    select: (entries: Entry[]) => entries.map((entry) => (matches(entry) ? entry : null)),
+    finish: source.finish,
+  };
 }
 
-export function findAccounts(channel: ReadChannel, given: AccountSearch = {}): Scan<NamedAccount> {
-  const fields = [...accountFilterFields, "text"];
-  return scanOf(channel, given, fields, async ({ text = "", ...filter }) => {
-    const hasWords = wordMatcher(textOf("text", text, textBytesMax));
-    return {
-      source: await accountSource(channel, filter),
-      terms: [text],
-      select: (accounts: NamedAccount[]) =>
-        accounts.map((one) => (hasWords([one.name, one.title]) ? one : null)),
-    };
-  });
+export async function accountSearch(channel: ReadChannel, { text = "", ...filter }: AccountSearch) {
+  const hasWords = wordMatcher(textOf("text", text, textBytesMax));
+  return {
+    source: await accountSource(channel, filter),
+    terms: [text],
+    select: (accounts: NamedAccount[]) =>
+      accounts.map((one) => (hasWords([one.name, one.title]) ? one : null)),
+  };
 }
 
 const amountPattern = /^[-+]?(\d{1,40})(?:\.(\d{1,40}))?(?: ([A-Za-z][\w.-]{0,23}))?$/;

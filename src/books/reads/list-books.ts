@@ -2,10 +2,9 @@
 
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { levelLatest } from "../../core/format-level.ts";
-import { checkReply } from "../../protocol/books/content.ts";
 import { bookLimits, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { textAt } from "../../protocol/books/words.ts";
-import { Channel } from "../transport/channel.ts";
+import { Channel, itemsOf } from "../transport/channel.ts";
 
 /** The books that the caller may read. */
 export async function listOwnBooks(send: SendRequest): Promise<string[]> {
@@ -25,10 +24,8 @@ export async function listBooks(
     flags,
     limit: levelLatest.booksMax,
   });
-  const reader = page.items();
-  const names = Array.from({ length: page.count }, () =>
+  const names = itemsOf(page, (reader) =>
     textAt(reader.memory, reader.text(bookLimits.bookNameBytes)),
   );
-  checkReply(reader.sound);
   return { names, latest: page.next.knownAt };
 }

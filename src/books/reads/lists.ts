@@ -11,12 +11,14 @@ import type { BookRecord, Entry, Tags } from "../../protocol/books/values.ts";
 import type { WordReader } from "../../protocol/books/words.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
 import { checkOptions, copyOf, integerOf, isUnder, malformed, nameOf, tagTexts } from "../input.ts";
-import type { Page, ReadChannel } from "../transport/channel.ts";
+import { itemsOf, type Page, type ReadChannel } from "../transport/channel.ts";
+import type { Calls } from "../transport/open-calls.ts";
 import type {
   AccountFilter,
   EntryFilter,
   List,
   NamedAccount,
+  Nullable,
   OrderedPeriod,
   PageOptions,
   Period,
@@ -24,7 +26,7 @@ import type {
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
 import { completeEntries, endIfDue } from "./entries.ts";
 import { namedAccount } from "./named-account.ts";
-import { checkBranch, periodFields, periodOf } from "./totals.ts";
+import { checkBranch, periodOf } from "./totals.ts";
 
 /** Consecutive items of a list. */
 export interface Stretch<T> extends Pick<Page, "next" | "more"> {
@@ -50,14 +52,18 @@ export interface Source<T> {
 /** Checks the filter, and prepares a page that begins at the cursor, or else the first. */
 export type OpenSource<T> = (cursor: Cursor | null) => Promise<Source<T>>;
 
+export function pageAsked(options: PageOptions = {}): { cursor: Cursor | null; limit: number } {
+  checkOptions("the options", options, ["after", "limit"]);
+  const limit = integerOf("limit", options.limit ?? 100, 10_000);
+  return { cursor: options.after === undefined ? null : parseCursor(options.after), limit };
+}
+
 export async function readPage<T>(
   channel: ReadChannel,
   open: OpenSource<T>,
-  options: PageOptions = {},
+  options?: PageOptions,
 ): ReturnType<List<T>["page"]> {
-  checkOptions("the options", options, ["after", "limit"]);
-  const limit = integerOf("limit", options.limit ?? 100, 10_000);
-  const cursor = options.after === undefined ? null : parseCursor(options.after);
+  const { cursor, limit } = pageAsked(options);
   return channel.inOneHistory(async () => {
     const source = await open(cursor);
     const { query, variant } = source;
@@ -67,13 +73,8 @@ export async function readPage<T>(
     let position: Partial<Position> = cursor ?? { knownAt: source.knownAt ?? query.knownAt ?? 0n };
     const readStretch = async (asked: Query, count: number): Promise<Stretch<T>> => {
       const page = await channel.read({ ...asked, limit: count });
-      const reader = page.items();
-      const found: T[] = [];
-      for (let index = 0; index < page.count; index += 1) {
-        const item = source.read(reader, channel.chart!, page.next.knownAt);
-        if (item !== null) found.push(item);
-      }
-      return { items: found, next: page.next, more: page.more };
+      const all = itemsOf(page, (reader) => source.read(reader, channel.chart!, page.next.knownAt));
+      return { items: all.filter((item) => item !== null), next: page.next, more: page.more };
     };
     let page: Stretch<T>;
     do {
@@ -93,7 +94,11 @@ export function pagesOf<T>(channel: ReadChannel, open: OpenSource<T>): List<T> {
   return listOf((options) => readPage(channel, open, options));
 }
 
-export function listOf<T>(page: (options?: PageOptions) => ReturnType<List<T>["page"]>): List<T> {
+/** @param calls - A slow loop must not get the rest of a page after their signal was aborted. */
+export function listOf<Page extends { items: unknown[]; next?: string }>(
+  page: (options?: PageOptions) => Promise<Page>,
+  calls?: Calls,
+): AsyncIterable<Page["items"][number]> & { page(options?: Nullable<PageOptions>): Promise<Page> } {
   return {
     page: (options) => page(copyOf(options, ["after", "limit", "signal", "timeoutMs"])),
     async *[Symbol.asyncIterator]() {
@@ -101,7 +106,10 @@ export function listOf<T>(page: (options?: PageOptions) => ReturnType<List<T>["p
       // A loop that ends early should not pay for a large page.
       for (let limit = 100; ; limit = 1000) {
         const { items, next } = await page({ after, limit });
-        yield* items;
+        for (const item of items) {
+          calls?.throwIfAborted();
+          yield item;
+        }
         if (next === undefined) return;
         after = next;
       }
@@ -129,14 +137,10 @@ function hasTags(tags: Tags | undefined, wanted: Tags): boolean {
   return Object.entries(wanted).every(([name, value]) => tags?.[name] === value);
 }
 
-export const entryFilterFields = [...periodFields, "account", "tags", "state", "order"];
-export const accountFilterFields = ["under", "tags"];
-
 export async function entrySource(
   channel: ReadChannel,
-  filter: EntryFilter = {},
+  filter: EntryFilter,
 ): Promise<Source<Entry>> {
-  checkOptions("the filter", filter, entryFilterFields);
   const { state } = filter;
   if (state !== undefined && state !== "held") throw malformed("state", '"held"', state);
   const text = filter.account === undefined ? "" : nameOf("account", filter.account);
@@ -169,13 +173,16 @@ function skipListed(reader: WordReader): number {
 
 export async function accountSource(
   channel: ReadChannel,
-  filter: AccountFilter = {},
+  filter: AccountFilter,
 ): Promise<Source<NamedAccount>> {
-  checkOptions("the filter", filter, accountFilterFields);
   const text = filter.under === undefined ? "" : nameOf("under", filter.under);
   const tags = tagTexts(filter.tags);
   await checkBranch(channel, text);
-  return namesSource(text, tags, namedAccount);
+  return namesSource(text, tags, (name, own, rules) => {
+    const shown = namedAccount(name, own, rules);
+    // A group that has only `frozenBelow` was never in this list, and programs take its items for accounts.
+    return shown?.groupOnly && !shown.shared && !shown.frozen ? null : shown;
+  });
 }
 
 export function namesSource<T>(
@@ -200,7 +207,6 @@ export async function recordSource(
   at: Period = {},
   decode = recordAt,
 ): Promise<Source<BookRecord>> {
-  checkOptions("the options", at, ["knownAt"]);
   return {
     query: { kind: ItemKind.listRecords, ...periodOf(at), through: 0 },
     read: (reader, chart) => decode(reader.memory, skipListed(reader), chart),

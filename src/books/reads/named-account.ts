@@ -16,7 +16,6 @@ import {
 } from "../../protocol/books/chart.ts";
 import { limitFields } from "../../protocol/books/inheritance.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
-import { amountIn } from "../../protocol/books/shared.ts";
 import { momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Side } from "../../protocol/books/values.ts";
 import { canonicalJson, nameOf } from "../input.ts";
@@ -45,14 +44,12 @@ export function sharedInForce(
   const patterns = rules.shared.matching(name);
   const limits: SharedLimits = {};
   for (const field of limitFields) {
-    const ofChart = patterns.map(({ rule }) => rule[field]).filter((each) => each !== undefined);
-    const first = own?.[field] ?? ofChart[0];
+    const first =
+      own?.[field] ?? patterns.find(({ rule }) => rule[field] !== undefined)?.rule[field];
     if (typeof first === "string") limits[field] = first;
     if (!isObject(first)) continue;
     const amounts = rules.currencies.flatMap((code) => {
-      const amount =
-        amountIn(own?.[field], code) ??
-        ofChart.map((limit) => amountIn(limit, code)).find((each) => each !== undefined);
+      const amount = rules.shared.limitOf(name, field, code, own ?? undefined);
       return amount == null ? [] : [[code, amount]];
     });
     if (amounts.length > 0) limits[field] = Object.fromEntries(amounts);

@@ -7,18 +7,17 @@
  */
 import type { Position } from "../../protocol/books/items.ts";
 import { dayText } from "../../protocol/books/texts.ts";
-import { checkOptions, copyOf, integerOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import type { PageOptions, Scan, ScanPage } from "../types.ts";
-import { checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
-import type { Source } from "./lists.ts";
+import type { PageOptions, ScanPage } from "../types.ts";
+import { type Cursor, checkCursor, cursorText, listChanged } from "./cursor.ts";
+import { pageAsked, type Source } from "./lists.ts";
 
 const requestItems = 500;
 const pageRequests = 10;
 /** Entries differ in size a thousandfold, so a page also ends once its matches take so many words of the replies. */
 const pageWords = 64 * 1024;
 
-interface Search<Item, T> {
+export interface Search<Item, T> {
   readonly source: Source<Item>;
   /** What it looks for, for the check of its cursors. */
   readonly terms: readonly string[];
@@ -28,38 +27,19 @@ interface Search<Item, T> {
   finish?: ((results: T[], knownAt: bigint) => Promise<void>) | undefined;
 }
 
-export function scanOf<Item, T, Given>(
+export async function scanPage<Item, T>(
   channel: ReadChannel,
-  given: Given,
-  fields: readonly string[],
-  open: (conditions: Given) => Promise<Search<Item, T>>,
-): Scan<T> {
-  const copy = copyOf(given, fields);
-  const page = (options: PageOptions = {}) =>
-    channel.calls.during(async () => {
-      checkOptions("the search", copy, fields);
-      checkOptions("the options", options, ["after", "limit"]);
-      const { after } = options;
-      const limit = integerOf("limit", options.limit ?? 100, 10_000);
-      return channel.inOneHistory(async () => scanPage(channel, await open(copy), after, limit));
-    });
-  return {
-    page: (options) => page(copyOf(options, ["after", "limit"])),
-    async *[Symbol.asyncIterator]() {
-      let after: string | undefined;
-      do {
-        const { items, next } = await page({ after, limit: 1000 });
-        yield* items;
-        after = next;
-      } while (after !== undefined);
-    },
-  };
+  open: () => Promise<Search<Item, T>>,
+  options?: PageOptions,
+): Promise<ScanPage<T>> {
+  const { cursor, limit } = pageAsked(options);
+  return channel.inOneHistory(async () => scanFrom(channel, await open(), cursor, limit));
 }
 
-async function scanPage<Item, T>(
+async function scanFrom<Item, T>(
   channel: ReadChannel,
   { source, terms, select, finish }: Search<Item, T>,
-  after: string | undefined,
+  cursor: Cursor | null,
   limit: number,
 ): Promise<ScanPage<T>> {
   const { query } = source;
@@ -68,7 +48,6 @@ async function scanPage<Item, T>(
     query: { ...query, tags: [...(query.tags ?? []), ...terms] },
     history: await channel.historyName(),
   };
-  const cursor = after === undefined ? null : parseCursor(after);
   if (cursor !== null) checkCursor(cursor, origin);
 
   /** Scans one reply, and no further than `room` matches reach. */

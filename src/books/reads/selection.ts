@@ -2,15 +2,26 @@
  * The accounts that a name or pattern stands for in a sum. A `*` is any one part. Like a name, a pattern includes the
  * names below those that it matches, so a `*` at its end means what it does in a chart.
  */
+import { sideOf } from "../../protocol/books/account-types.ts";
 import { isNameText, nameRules } from "../../protocol/books/chart.ts";
 import { type AccountType, bookLimits } from "../../protocol/books/format.ts";
 import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { Side } from "../../protocol/books/values.ts";
-import { isUnder, malformed, nameOf, textOf, unknownAccount } from "../input.ts";
+import {
+  anyNameOf,
+  isUnder,
+  malformed,
+  nameOf,
+  ruleAt,
+  sideNeeded,
+  textOf,
+  unknownAccount,
+} from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import { checkBranch, leadingType, ruleOf, sides } from "./totals.ts";
+import { checkAccount, checkBranch, sides } from "./totals.ts";
 
 export interface Selection {
+  readonly text: string;
   /** The ledger lists the accounts at and below this name. Empty for the whole book. */
   readonly prefix: string;
   /** It is the one account `prefix`. */
@@ -20,13 +31,25 @@ export interface Selection {
   has(name: string): boolean;
   /** A misspelt name or pattern must not pass for one without a balance. */
   check(channel: ReadChannel): Promise<unknown>;
-  /**
-   * Where the chart allows accounts of both sides: the side in `shared`, or null if neither that nor a type gives one.
-   * Otherwise undefined, and `type` decides.
-   */
-  side(rules: Rules): Side | null | undefined;
-  /** The type on whose side the sum counts. @param first - That of its oldest account. */
-  type(channel: ReadChannel, first: AccountType | undefined): AccountType | undefined;
+  /** The side that the chart's `shared` gives its branches. */
+  sharedSide(rules: Rules): Side | null;
+  ownType(rules: Rules): AccountType | undefined;
+  hasBothSides(rules: Rules): boolean;
+}
+
+/**
+ * The side of a sum whose caller has stated none. Where the chart allows both, it is that in `shared`, or else that of the
+ * name's own type. It is undefined for a group without accounts.
+ * @param any - The type of one of its accounts. @throws {Refused} if only the order of their opening could decide.
+ */
+export function sideOfSum(selection: Selection, rules: Rules, any?: AccountType): Side | undefined {
+  const [shared, own] = [selection.sharedSide(rules), selection.ownType(rules)];
+  if ((shared !== null || own === undefined) && selection.hasBothSides(rules)) {
+    if (shared === null) throw sideNeeded(selection.text);
+    return shared;
+  }
+  const type = own ?? any;
+  return type && sideOf(type);
 }
 
 /** @param exact - Without the names below. */
@@ -42,17 +65,15 @@ export function selectionOf(what: string, given: unknown, exact = false): Select
 /** @param name - Checked, or empty for the whole book. */
 export function selectName(name: string, exact: boolean): Selection {
   return {
+    text: name,
     prefix: name,
     isSingle: exact,
     depth: 1,
     has: (other) => (exact ? other === name : isUnder(other, name)),
-    check: (channel) => (exact ? ruleOf : checkBranch)(channel, name),
-    side(rules) {
-      const shared = exact ? null : rules.shared.sideOf(name);
-      if (shared === null && rules.of(name) !== null) return undefined;
-      return rules.hasBothSides(name) ? shared : undefined;
-    },
-    type: (channel, first) => leadingType(channel, name, first),
+    check: (channel) => (exact ? checkAccount : checkBranch)(channel, name),
+    sharedSide: (rules) => (exact ? null : rules.shared.sideOf(name)),
+    ownType: (rules) => rules.of(name)?.type,
+    hasBothSides: (rules) => rules.hasBothSides(name),
   };
 }
 
@@ -65,12 +86,8 @@ function selectPattern(pattern: string, exact: boolean): Selection {
         ? !exact && overlap(rule, [...parts, "*"])
         : overlap(rule, parts);
     });
-  const ownType = (rules: Rules): AccountType | undefined =>
-    (Object.hasOwn(rules.inForce, pattern)
-      ? rules.inForce[pattern]
-      : rules.widerThan(pattern)[0]?.rule
-    )?.type;
   return {
+    text: pattern,
     prefix: fixedPrefixOf(pattern),
     isSingle: false,
     depth: parts.length + (exact ? 1 : 0),
@@ -83,12 +100,8 @@ function selectPattern(pattern: string, exact: boolean): Selection {
       if (channel.chart !== null && isAllowed(channel.chart.rules)) return;
       if (!isAllowed((await channel.readChart()).rules)) throw unknownAccount(pattern);
     },
-    side(rules) {
-      // No chart can spell out this part, so it stands for any other.
-      const shared = exact ? null : rules.shared.sideOf(pattern.replaceAll("*", "\n"));
-      if (shared === null && ownType(rules) !== undefined) return undefined;
-      return sides.every((side) => isAllowed(rules.onSide(side))) ? shared : undefined;
-    },
-    type: ({ chart }, first) => ownType(chart!.rules) ?? first,
+    sharedSide: (rules) => (exact ? null : rules.shared.sideOf(anyNameOf(pattern))),
+    ownType: (rules) => (ruleAt(rules.inForce, pattern) ?? rules.widerThan(pattern)[0]?.rule)?.type,
+    hasBothSides: (rules) => sides.every((side) => isAllowed(rules.onSide(side))),
   };
 }

@@ -7,7 +7,7 @@ import { bookLimits, ItemKind } from "../../protocol/books/format.ts";
 import { wideAt } from "../../protocol/books/integers.ts";
 import { branchSum, sumFigureWords } from "../../protocol/books/items.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
-import type { ReadChannel } from "../transport/channel.ts";
+import { itemsOf, type ReadChannel } from "../transport/channel.ts";
 
 /** Of a branch in one currency. Amounts are in its smallest unit. */
 export interface BranchSum {
@@ -35,10 +35,8 @@ export async function readSums(channel: ReadChannel, branch: string): Promise<Br
   const { rules } = channel.chart ?? (await channel.readChart());
   if (rules.shared.sideOf(branch) === null) return [];
   const query = { kind: ItemKind.readSums, text: branch, limit: bookLimits.currencies };
-  const page = await channel.read(query);
-  const reader = page.items();
-  const { words } = reader.memory;
-  return Array.from({ length: page.count }, () => {
+  return itemsOf(await channel.read(query), (reader) => {
+    const { words } = reader.memory;
     const at = reader.skip(branchSum.words);
     checkReply(reader.sound);
     return {

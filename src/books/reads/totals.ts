@@ -1,13 +1,12 @@
 /** Reads the ledger's list of accounts with their totals, from which balances, statements and reports are made. */
 
-import type { Rule } from "../../protocol/books/chart.ts";
+import { sideOf } from "../../protocol/books/account-types.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import {
   type AccountType,
   accountTypes,
   bookLimits,
   dayMax,
-  growsByDebit,
   ItemKind,
   QueryFlag,
 } from "../../protocol/books/format.ts";
@@ -68,30 +67,15 @@ export function addSum(to: Sum, { opening, debits, credits }: Sum): void {
   to.credits += credits;
 }
 
-export function signOf(type: AccountType): bigint {
-  return growsByDebit(accountTypes.indexOf(type) + 1) ? 1n : -1n;
-}
-
 export const sides = ["debit", "credit"] as const;
 
 export const signOfSide = (side: Side): bigint => (side === "debit" ? 1n : -1n);
 
+export const signOf = (type: AccountType): bigint => signOfSide(sideOf(type));
+
 export function statedSide(given: unknown): Side | undefined {
   if (given === undefined || given === "debit" || given === "credit") return given;
   throw malformed("side", '"debit" or "credit"', given);
-}
-
-/**
- * The type whose sign a name has, with all below it: its own, or else that of its first account. No later account changes
- * it, and ../charts/turned-groups.ts keeps a later chart from doing so.
- * @param first - Of the first item of the name's totals. The ledger lists accounts, and sums, as they were opened.
- */
-export function leadingType(
-  channel: ReadChannel,
-  name: string,
-  first: AccountType | undefined,
-): AccountType | undefined {
-  return channel.chart!.rules.of(name)?.type ?? first;
 }
 
 /** words[at] begins an `accountTotals`. */
@@ -181,9 +165,8 @@ export async function checkBranch(channel: ReadChannel, name: string): Promise<v
 }
 
 /** For a call about one account. */
-export async function ruleOf(channel: ReadChannel, name: string): Promise<Rule> {
-  const rule = channel.chart?.rules.of(name) ?? (await channel.readChart()).rules.of(name);
-  if (rule !== null) return rule;
+export async function checkAccount(channel: ReadChannel, name: string): Promise<void> {
+  if (channel.chart?.rules.of(name) ?? (await channel.readChart()).rules.of(name)) return;
   await checkBranch(channel, name);
   throw new Refused("unknown_account", `${name} only groups accounts; ask for one of them`, {
     account: name,

@@ -1,21 +1,16 @@
 /** The general ledger: the list of entries, with only what they posted, and with the type and title of each account. */
 import type { Entry } from "../../protocol/books/values.ts";
-import { checkOptions } from "../input.ts";
 import { correctStates } from "../reads/entries.ts";
 import { entrySource, type Source } from "../reads/lists.ts";
-import { periodFields } from "../reads/totals.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { GeneralLedgerEntry, GeneralLedgerFilter } from "../types.ts";
 import { postingsOf } from "./postings.ts";
 import { addTitles } from "./titles.ts";
 
-export const generalLedgerFields = [...periodFields, "account", "currency"];
-
 export async function generalLedgerSource(
   channel: ReadChannel,
-  filter: GeneralLedgerFilter = {},
+  filter: GeneralLedgerFilter,
 ): Promise<Source<GeneralLedgerEntry>> {
-  checkOptions("the filter", filter, generalLedgerFields);
   const { currency, ...ofEntries } = filter;
   if (currency !== undefined) await channel.withChart((chart) => chart.currency(currency));
   const { query, read } = await entrySource(channel, ofEntries);

@@ -2,15 +2,7 @@
 import { isObject } from "../../protocol/books/chart.ts";
 import type { AccountType } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import {
-  checkOptions,
-  flagOf,
-  integerOf,
-  malformed,
-  nameOf,
-  tagTexts,
-  tooLarge,
-} from "../input.ts";
+import { flagOf, integerOf, malformed, nameOf, tagTexts, tooLarge } from "../input.ts";
 import { checkOf, listChanged } from "../reads/cursor.ts";
 import { periodFields, periodOf } from "../reads/totals.ts";
 import type { ReportKind, ReportOptions } from "../types.ts";
@@ -30,7 +22,7 @@ export const reportTypes: Readonly<Record<ReportKind, readonly AccountType[]>> =
   income: ["income", "expense"],
 };
 
-const fields = [
+export const reportFields = [
   ...periodFields,
   ...["under", "depth", "columns", "previousYear", "excludeTags", "hideZeros"],
   ...["titles", "otherCurrencies", "limit", "after"],
@@ -38,9 +30,8 @@ const fields = [
 
 export type Question = Readonly<ReturnType<typeof questionOf>>;
 
-export function questionOf(kind: ReportKind, code: string, options: ReportOptions = {}) {
+export function questionOf(kind: ReportKind, code: string, options: ReportOptions) {
   checkWord("the kind", kind, reportTypes);
-  checkOptions("the options", options, fields);
   const { under, depth, columns, titles, otherCurrencies = true, limit, after } = options;
   if (columns !== undefined) checkWord("columns", columns, monthsIn);
   return {

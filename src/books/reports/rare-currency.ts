@@ -13,7 +13,7 @@ import { listBits } from "../../protocol/books/marks.ts";
 import type { Entry } from "../../protocol/books/values.ts";
 import { backwards, type Stretch } from "../reads/lists.ts";
 import { forEachAccount } from "../reads/totals.ts";
-import type { ReadChannel } from "../transport/channel.ts";
+import { itemsOf, type ReadChannel } from "../transport/channel.ts";
 import { postingsOf, readPosting } from "./postings.ts";
 
 /** Each page asks every account. */
@@ -41,11 +41,8 @@ async function accountsOf(channel: ReadChannel, { text = "", currency = 0, known
 export async function isRare(channel: ReadChannel, query: Query, code: string): Promise<boolean> {
   if (channel.chart!.currencies.length === 1) return false;
   const isSparse = async (end: Query): Promise<boolean> => {
-    const { items, count, more } = await channel.read({ ...end, limit: sampleEntries });
-    const reader = items();
-    const sample = Array.from({ length: more ? count : 0 }, () =>
-      readEntry(reader, channel.chart!),
-    );
+    const page = await channel.read({ ...end, limit: sampleEntries });
+    const sample = page.more ? itemsOf(page, (reader) => readEntry(reader, channel.chart!)) : [];
     const wanted = sample.filter((entry) => postingsOf(entry, query.text!, code).length > 0);
     return lookupCost * wanted.length < sample.length;
   };
@@ -90,8 +87,7 @@ export async function mergePostings(
           text: list.text,
           limit: list.limit,
         });
-        const reader = page.items();
-        for (let index = 0; index < page.count; index += 1) keys.push(readPosting(reader).key);
+        for (const { key } of itemsOf(page, readPosting)) keys.push(key);
         Object.assign(list, {
           next: page.next,
           more: page.more,

@@ -13,6 +13,7 @@ import { isUnder } from "../input.ts";
 import { listChanged } from "../reads/cursor.ts";
 import { checkBranch } from "../reads/totals.ts";
 import type { ReadChannel } from "../transport/channel.ts";
+import type { Calls } from "../transport/open-calls.ts";
 import type { Report, ReportRest, ReportStream, Row } from "../types.ts";
 import { type Layout, lastDayOf, layoutOf } from "./layout.ts";
 import {
@@ -25,7 +26,7 @@ import {
 } from "./question.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Tally } from "./tally.ts";
-import { addTitles, readTitles, type Titles } from "./titles.ts";
+import { addTitles, readTitles } from "./titles.ts";
 
 /** A row may have 240 amounts, or a title of 32 KiB. */
 const streamRows = 256;
@@ -34,20 +35,18 @@ const turnRows = 4096;
 /** If the chart spells out no more names, their titles are read before it is known which have a row. */
 const earlyTitlesMax = 32;
 
-/** Runs a read that happens after the call has returned. */
-type Later = (read: () => Promise<void>) => Promise<void>;
-
 export async function report(channel: ReadChannel, question: Question): Promise<Report> {
-  const { pages, rest, ...summary } = await streamReport(channel, question, (read) => read());
+  const { pages, rest, ...summary } = await streamReport(channel, question);
   const rows: Row[] = [];
   for await (const page of pages) rows.push(...page);
   return { ...summary, rows, ...rest() };
 }
 
+/** @param later - Counts each read that happens after the call has returned. */
 export async function streamReport(
   channel: ReadChannel,
   question: Question,
-  later: Later,
+  later?: Calls,
 ): Promise<ReportStream> {
   const { code, under, after, limit } = question;
   let history = (after ?? limit) === undefined ? "" : await channel.historyName();
@@ -61,16 +60,53 @@ export async function streamReport(
   if (after !== undefined && isLater(after.knownAt, moment)) throw listChanged();
   if (chart.version !== assumed.version) pass = await firstPass(snapshot, chart, question);
   const { tally, otherCurrencies, titles } = pass;
+  // A cursor or another pass may need it.
   if (tally.window.end !== undefined) history ||= await channel.historyName();
   const isTitled = question.titles ?? (limit !== undefined || isSmall(tally));
-  const source = { channel, question, later, history, moment };
-  const rows = new Rows(source, tally, isTitled ? titles : undefined);
+  const rest: ReportRest = {};
+  const during = (read: () => Promise<void>) => later?.during(read) ?? read();
+  const titled = async (rows: Row[]): Promise<Row[]> => {
+    if (isTitled) await during(() => addTitles(channel, rows, titles));
+    return rows;
+  };
+  const readWindow = async (following: Tally): Promise<void> => {
+    await following.read();
+    // No restore brings a history back, so it was the same for all reads before this one.
+    if ((await channel.historyName()) !== history) throw listChanged();
+  };
+  async function* pages(): AsyncGenerator<Row[]> {
+    const page: Row[] = [];
+    let seen = 0;
+    let shown = 0;
+    for (let current = tally; ; ) {
+      for (const row of current.window.rows()) {
+        seen += 1;
+        if (seen % turnRows === 0) await setImmediate();
+        channel.calls.throwIfAborted();
+        if (!current.shows(row[1])) continue;
+        shown += 1;
+        if (limit !== undefined && shown > limit) {
+          rest.omitted = shown - limit;
+          rest.next ??= cursorText(question, channel.book, history, {
+            knownAt: moment,
+            key: row[0],
+          });
+        } else if (page.push(current.rowOf(row)) === streamRows) yield await titled(page.splice(0));
+      }
+      const following = current.following();
+      if (following === undefined) break;
+      current.window.clear();
+      current = following;
+      await during(() => readWindow(following));
+    }
+    if (page.length > 0) yield await titled(page);
+  }
   return {
     knownAt: momentText(moment),
     ...tally.summary(),
     ...(otherCurrencies && { otherCurrencies }),
-    pages: rows.pages(),
-    rest: () => rows.rest,
+    pages: pages(),
+    rest: () => rest,
   };
 }
 
@@ -108,70 +144,4 @@ function isSmall(tally: Tally): boolean {
     if (count > reportLimits.pageRows) return false;
   }
   return tally.window.end === undefined;
-}
-
-interface Source {
-  readonly channel: ReadChannel;
-  readonly question: Question;
-  readonly later: Later;
-  /** Known if a cursor or another pass may need it. */
-  readonly history: string;
-  readonly moment: bigint;
-}
-
-class Rows {
-  readonly rest: ReportRest = {};
-
-  /** @param titles - Those that are known already. Undefined if the rows get none. */
-  constructor(
-    private readonly source: Source,
-    private tally: Tally,
-    private readonly titles: Titles | undefined,
-  ) {}
-
-  async *pages(): AsyncGenerator<Row[]> {
-    const { limit = Number.POSITIVE_INFINITY } = this.source.question;
-    const page: Row[] = [];
-    let seen = 0;
-    let shown = 0;
-    do {
-      for (const row of this.tally.window.rows()) {
-        seen += 1;
-        if (seen % turnRows === 0) await setImmediate();
-        this.source.channel.calls.throwIfAborted();
-        if (!this.tally.shows(row[1])) continue;
-        shown += 1;
-        if (shown > limit) this.omit(row[0]);
-        else if (page.push(this.tally.rowOf(row)) === streamRows)
-          yield await this.titled(page.splice(0));
-      }
-    } while (await this.readNextWindow());
-    if (page.length > 0) yield await this.titled(page);
-  }
-
-  private omit(key: string): void {
-    const { question, channel, history, moment } = this.source;
-    this.rest.omitted = (this.rest.omitted ?? 0) + 1;
-    this.rest.next ??= cursorText(question, channel.book, history, { knownAt: moment, key });
-  }
-
-  private async titled(rows: Row[]): Promise<Row[]> {
-    const { channel, later } = this.source;
-    if (this.titles !== undefined) await later(() => addTitles(channel, rows, this.titles));
-    return rows;
-  }
-
-  private async readNextWindow(): Promise<boolean> {
-    const { channel, later, history } = this.source;
-    const following = this.tally.following();
-    if (following === undefined) return false;
-    this.tally.window.clear();
-    this.tally = following;
-    await later(async () => {
-      await following.read();
-      // No restore brings a history back, so it was the same for all reads before this one.
-      if ((await channel.historyName()) !== history) throw listChanged();
-    });
-    return true;
-  }
 }

@@ -5,34 +5,21 @@
  * Invariant: the first page decides whether it is a group, how it is read, and in which direction it counts. The cursor's
  * check carries all that, so that an account that opens between two pages changes nothing.
  */
-import { sideOf } from "../../protocol/books/account-types.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import { readEntry } from "../../protocol/books/decode.ts";
-import { type AccountType, ItemKind, QueryFlag, queryRowMax } from "../../protocol/books/format.ts";
-import {
-  accountTotals,
-  type Position,
-  type Query,
-  sumsTag,
-  TotalsFlag,
-} from "../../protocol/books/items.ts";
+import { type AccountType, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
+import { accountTotals, type Query, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Entry } from "../../protocol/books/values.ts";
-import { checkOptions, flagOf, isUnder, nameOf, sideNeeded } from "../input.ts";
+import { flagOf, isUnder, nameOf } from "../input.ts";
 import { belongsTo, type Cursor, otherList } from "../reads/cursor.ts";
 import { findEntry } from "../reads/entries.ts";
 import { backwards, isNewestFirst, readPage, type Source } from "../reads/lists.ts";
-import { selectName } from "../reads/selection.ts";
+import { selectName, sideOfSum } from "../reads/selection.ts";
 import {
   addSum,
-  checkBranch,
   forEachAccount,
-  leadingType,
-  netAt,
-  periodFields,
   periodOf,
-  ruleOf,
-  type Sum,
   signOfSide,
   statedSide,
   sumAt,
@@ -49,8 +36,6 @@ import type {
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 
-export const statementFields = [...periodFields, "order", "exact", "side", "counterAccounts"];
-
 interface Form {
   readonly exact: boolean;
   /** A group's rows come from the postings of its accounts. */
@@ -59,22 +44,13 @@ interface Form {
   readonly sign: bigint;
 }
 
-interface Totals {
-  readonly sum: Sum;
-  readonly knownAt: bigint;
-  /** Undefined without an account. */
-  readonly firstType: AccountType | undefined;
-  readonly hasAccountsBelow: boolean;
-}
-
 export async function statementPage(
   channel: ReadChannel,
   account: string,
   code: string,
-  options: StatementOptions = {},
+  options: StatementOptions,
   pageOptions?: PageOptions,
 ): Promise<StatementPage> {
-  checkOptions("the period", options, statementFields);
   flagOf("exact", options.exact);
   flagOf("counterAccounts", options.counterAccounts);
   statedSide(options.side);
@@ -83,7 +59,7 @@ export async function statementPage(
   const open = async (cursor: Cursor | null): Promise<Source<StatementRow>> => {
     const currency = await channel.withChart((chart) => chart.currency(code));
     const statement = new Statement(channel, name, currency, options);
-    await (options.exact ? ruleOf : checkBranch)(channel, name);
+    await selectName(name, options.exact ?? false).check(channel);
     if (cursor !== null) return statement.continued(cursor);
     const first = await statement.begun();
     summary = first.summary;
@@ -113,8 +89,7 @@ class Statement {
     const { sum, knownAt, firstType, hasAccountsBelow } = await this.readTotals();
     // Without accounts below it, the name's own postings are the whole group, and much cheaper to list.
     const { exact = firstType !== undefined && !hasAccountsBelow } = this.options;
-    const type = leadingType(this.channel, this.name, firstType);
-    const side = this.statedSide() ?? (type && sideOf(type));
+    const side = this.sideOf(firstType);
     const sign = signOfSide(side ?? "debit");
     const opening = sign * sum.opening;
     const closing = opening + sign * (sum.debits - sum.credits);
@@ -135,35 +110,28 @@ class Statement {
     };
   }
 
-  /** `readPage` refuses a cursor that fits no form. */
-  async continued(cursor: Cursor): Promise<Source<StatementRow>> {
-    const { channel, name, options } = this;
-    for (const sign of options.exact ? [] : [1n, -1n]) {
-      for (const merges of [false, true]) {
-        const group = this.source({ exact: false, merges, sign }, cursor.balance);
-        if (belongsTo(cursor, { book: channel.book, ...group })) return group;
-      }
-    }
-    if (options.exact === false) throw otherList();
-    const rule = channel.chart!.rules.of(name) ?? (await channel.readChart()).rules.of(name);
-    if (rule === null) throw otherList();
-    const sign = signOfSide(this.statedSide() ?? sideOf(rule.type));
-    if (cursor.checks !== undefined) return this.source({ exact: true, sign }, cursor.balance);
-    const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
-    const net = await netBefore(channel, this.query, { ...cursor, row });
-    return this.source({ exact: true, sign }, sign * net);
+  continued(cursor: Cursor): Source<StatementRow> {
+    const { exact } = this.options;
+    const forms: Form[] = [1n, -1n].flatMap((sign) =>
+      exact ? [] : [false, true].map((merges) => ({ exact: false, merges, sign })),
+    );
+    // The cursor of one account leaves its sign to the chart.
+    const { rules } = this.channel.chart!;
+    if (exact !== false && rules.of(this.name) !== null)
+      forms.push({ exact: true, sign: signOfSide(this.sideOf()!) });
+    const sources = forms.map((form) => this.source(form, cursor.balance));
+    const own = sources.find((each) => belongsTo(cursor, { book: this.channel.book, ...each }));
+    if (own === undefined) throw otherList();
+    return own;
   }
 
-  /** By the call, or else by the chart's `shared`. @throws {Refused} if the name needs one, and has none. */
-  private statedSide(): StatementOptions["side"] {
-    const { channel, name, options } = this;
-    const side =
-      options.side ?? selectName(name, options.exact ?? false).side(channel.chart!.rules);
-    if (side === null) throw sideNeeded(name);
-    return side;
+  private sideOf(anyType?: AccountType): StatementOptions["side"] {
+    const { side, exact = false } = this.options;
+    return side ?? sideOfSum(selectName(this.name, exact), this.channel.chart!.rules, anyType);
   }
 
-  private async readTotals(): Promise<Totals> {
+  /** `firstType` is undefined without an account. */
+  private async readTotals() {
     const scope = this.options.exact ? { flags: QueryFlag.exact } : { tags: [`${sumsTag}1`] };
     const query = { ...this.query, ...scope };
     const sum = zeroSum();
@@ -251,24 +219,4 @@ const namesIn = (postings: readonly Side[], field: "account" | "counterAccount")
 ];
 
 const netOf = (postings: readonly Side[]): bigint =>
-  postings.reduce(
-    (net, { side, amount }) => net + (side === "debit" ? 1n : -1n) * unitsOf(amount),
-    0n,
-  );
-
-/** Debits less credits of one account before a position: the total of that day, less its postings from there on. */
-async function netBefore(channel: ReadChannel, query: Query, position: Position): Promise<bigint> {
-  const day = { ...query, knownAt: position.knownAt, through: position.from };
-  let net = 0n;
-  const exact = { ...day, from: 0, flags: QueryFlag.exact };
-  await forEachAccount(channel, exact, (_name, _type, words, at) => {
-    net = netAt(words, at + accountTotals.through);
-  });
-  for (let page = { next: position, more: true }; page.more; ) {
-    const rows = await channel.read({ ...day, ...page.next, limit: 1000 });
-    const reader = rows.items();
-    for (let index = 0; index < rows.count; index += 1) net -= readPosting(reader).net;
-    page = rows;
-  }
-  return net;
-}
+  postings.reduce((net, { side, amount }) => net + signOfSide(side) * unitsOf(amount), 0n);

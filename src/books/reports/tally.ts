@@ -30,7 +30,7 @@ import {
   visitPage,
   zeroSum,
 } from "../reads/totals.ts";
-import type { Page } from "../transport/channel.ts";
+import { itemsOf, lookUpAll, type Page } from "../transport/channel.ts";
 import type { Earnings, ReportSummary, Row, Total } from "../types.ts";
 import { yearStartOf } from "./fiscal-year.ts";
 import { type Layout, lastDayOf } from "./layout.ts";
@@ -170,12 +170,8 @@ export class Tally {
   }
 
   /** @param read - Takes a list for each branch. */
-  private async inBatches<T, R>(items: readonly T[], read: (item: T) => Promise<R>): Promise<R[]> {
-    const size = Math.ceil(listsMax / Math.max(1, this.branches.length));
-    const results: R[] = [];
-    for (let at = 0; at < items.length; at += size)
-      results.push(...(await Promise.all(items.slice(at, at + size).map(read))));
-    return results;
+  private inBatches<T, R>(items: readonly T[], read: (item: T) => Promise<R>): Promise<R[]> {
+    return lookUpAll(items, read, Math.ceil(listsMax / Math.max(1, this.branches.length)));
   }
 
   private readSpan(span: Span, branches: readonly Branch[], depth?: number): Promise<void> {
@@ -230,10 +226,7 @@ export class Tally {
   }
 
   private entriesIn(page: Page): Entry[] {
-    const reader = page.items();
-    return Array.from({ length: page.count }, () =>
-      readEntry(reader, this.snapshot.channel.chart!),
-    );
+    return itemsOf(page, (reader) => readEntry(reader, this.snapshot.channel.chart!));
   }
 
   private async reversalsOf(entries: readonly Entry[]): Promise<Entry[]> {

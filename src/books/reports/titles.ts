@@ -1,8 +1,5 @@
 /** Looks up the present titles of names. Lookups of the same turn share a request. */
-import { type ReadChannel, readSettings } from "../transport/channel.ts";
-
-/** Names that wait for their settings together. */
-const lookupsMax = 256;
+import { lookUpAll, type ReadChannel, readSettings } from "../transport/channel.ts";
 
 /** Undefined: the name has no title. */
 export type Titles = Map<string, string | undefined>;
@@ -14,8 +11,7 @@ export async function readTitles(channel: ReadChannel, names: readonly string[])
   };
   // A name that only groups accounts cannot have one.
   const wanted = [...new Set(names)].filter((name) => channel.chart!.rules.of(name) !== null);
-  for (let at = 0; at < wanted.length; at += lookupsMax)
-    await Promise.all(wanted.slice(at, at + lookupsMax).map(lookUp));
+  await lookUpAll(wanted, lookUp);
   return titles;
 }
 

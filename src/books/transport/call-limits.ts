@@ -10,8 +10,7 @@ import { onStop } from "../../client/abort.ts";
 import { aborted, checkTimeout } from "../../client/call.ts";
 import { nodePlatform } from "../../client/platform.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
-import { isObject } from "../../protocol/books/chart.ts";
-import { malformed, unsetNulls, type WithoutNull } from "../input.ts";
+import { malformed } from "../input.ts";
 import type { CallOptions } from "../types.ts";
 import { Calls } from "./open-calls.ts";
 import { isTimeout, Timeout, timedOut } from "./timeouts.ts";
@@ -21,26 +20,6 @@ export const hasLimits = (options: unknown): options is CallOptions =>
   typeof options === "object" &&
   options !== null &&
   ("signal" in options || "timeoutMs" in options);
-
-/**
- * The options without these two, as they are now, and with `undefined` for `null`. Inherited ones stay inherited, because only own
- * fields are refused as unknown.
- */
-export function plainOptions<T>(options: T): WithoutNull<T> {
-  if (!isObject(options)) return options as WithoutNull<T>;
-  const { signal: _signal, timeoutMs: _timeoutMs, ...own }: Record<string, unknown> = options;
-  let from = Object.getPrototypeOf(options);
-  if (from !== Object.prototype) {
-    const inherited: Record<string, unknown> = {};
-    for (; from !== null && from !== Object.prototype; from = Object.getPrototypeOf(from))
-      for (const field of Object.getOwnPropertyNames(from)) inherited[field] = options[field];
-    unsetNulls(inherited);
-    Object.setPrototypeOf(own, inherited);
-  }
-  if (isObject(own["tags"])) own["tags"] = { ...own["tags"] };
-  unsetNulls(own);
-  return own as WithoutNull<T>;
-}
 
 /** What the limits need of the channel that all calls to a book share. */
 interface SharedChannel {
@@ -52,7 +31,6 @@ interface SharedChannel {
 export class CallLimits extends Calls {
   /** Replaces the client's default. Infinity: none. */
   timeoutMs: number | undefined;
-  private signals: AbortSignal[] = [];
   private stoppedBy: { readonly error: unknown } | null = null;
   private readonly waiters = new Set<Waiter>();
   private readonly races = new Set<(error: unknown) => void>();
@@ -73,11 +51,9 @@ export class CallLimits extends Calls {
   }
 
   private check(): void {
-    this.signals = [];
     for (const { signal, timeoutMs } of this.given) {
       if (signal != null && typeof signal.addEventListener !== "function")
         throw malformed("signal", "an AbortSignal", signal);
-      if (signal != null) this.signals.push(signal);
       if (timeoutMs == null) continue;
       if (typeof timeoutMs !== "number" || !(timeoutMs >= 0))
         throw malformed("timeoutMs", "a time in milliseconds, 0 or more", timeoutMs);
@@ -93,8 +69,8 @@ export class CallLimits extends Calls {
     if (this.open > 1) return;
     this.stoppedBy = null;
     this.timeout = Timeout.add(this, this.timeoutMs);
-    this.listening = this.signals.map((signal) =>
-      onStop(signal, nodePlatform, () => this.stop(this.abortedBy(signal))),
+    this.listening = this.given.flatMap(({ signal }) =>
+      signal ? onStop(signal, nodePlatform, () => this.stop(this.abortedBy(signal))) : [],
     );
   }
 

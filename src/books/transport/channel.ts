@@ -58,6 +58,27 @@ export interface Page {
   items(): WordReader;
 }
 
+/** @param read - Reads one item. */
+export function itemsOf<T>(page: Page, read: (reader: WordReader) => T): T[] {
+  const reader = page.items();
+  const items: T[] = [];
+  while (items.length < page.count) items.push(read(reader));
+  checkReply(reader.sound);
+  return items;
+}
+
+/** Maps the items with so many lookups at once as share a request. More would only take memory. */
+export async function lookUpAll<T, R>(
+  items: readonly T[],
+  lookUp: (item: T) => Promise<R>,
+  size = readsMax,
+) {
+  const results: R[] = [];
+  for (let at = 0; at < items.length; at += size)
+    results.push(...(await Promise.all(items.slice(at, at + size).map(lookUp))));
+  return results;
+}
+
 /** Reads in one request. The ledger answers only so many at a time, and the rest would be sent again. */
 const readsMax = 256;
 

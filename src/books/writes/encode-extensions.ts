@@ -32,6 +32,7 @@ import {
 } from "../input.ts";
 import { amountOf, smallUnitsOf, writeUnits } from "../money.ts";
 import type { Nullable, NullableEntry } from "../nullable.ts";
+import { statedSide } from "../reads/totals.ts";
 
 export const forceFields = ["account", "past"];
 
@@ -52,11 +53,8 @@ const refuse = (message: string): never => {
   throw new Refused("malformed", message);
 };
 
-export function sideCodeOf(side: unknown): number {
-  if (side == null) return SideCode.none;
-  if (side === "debit" || side === "credit") return SideCode[side];
-  throw malformed("side", '"debit" or "credit"', side);
-}
+export const sideCodeOf = (side: unknown): number =>
+  SideCode[statedSide(side ?? undefined) ?? "none"];
 
 /** A line can only lower its `upTo`, so its `side` leaves no choice. It overrules the side that the branch would have. */
 function sideOfLine({ side, upTo }: Nullable<NewLine>, flags: number): number {

@@ -35,8 +35,6 @@ export interface Guard {
   readonly isBound: boolean;
   readonly hasSide: boolean;
   readonly version: bigint;
-  /** The accounts of the entry's lines in that currency. */
-  readonly named: readonly string[];
 }
 
 /** A name that breaks a rule of names.ts. */
@@ -183,10 +181,9 @@ export class Moves {
     const hasSide = judgedSide !== SideCode.none;
     this.isExtended ||= statedSide !== SideCode.none;
     if (!isExact) {
-      const named = this.namesOfLines.filter((_, at) => this.currencies[at] === currency);
       const index = this.expectations.length;
       const isBound = flags !== ExpectFlag.version;
-      const guard = { index, name, currency, isBound, hasSide, version: version ?? 0n, named };
+      const guard = { index, name, currency, isBound, hasSide, version: version ?? 0n };
       this.guards = [...this.guards, guard];
     }
     const bounds = { min: min?.units ?? 0n, max: max?.units ?? 0n };

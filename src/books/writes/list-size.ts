@@ -5,23 +5,16 @@
  * Invariant: a bound is named only if the list does exceed it.
  */
 
-import { EntryView } from "../../protocol/books/entry.ts";
 import { itemHeadWords, roomMax, writeReplyCellsMax } from "../../protocol/books/envelope.ts";
 import { cellWords, recordHeadWords } from "../../protocol/books/format.ts";
 import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import type { Refusal } from "./refusals.ts";
 
-const view = new EntryView();
-
-function sizeOf({ content, lines, accounts }: EncodedEntry) {
-  view.open(content.memory, content.at, content.end);
-  const { moves } = view;
-  const moved = new Set<number>();
-  for (let line = 0; line < lines; line += 1) moved.add(moves.debit(line)).add(moves.credit(line));
+function sizeOf({ content, lines, accounts, names }: EncodedEntry) {
   // The poster takes at least one word.
   const cells = Math.ceil((recordHeadWords + content.end - content.at + 1) / cellWords);
-  return { lines, accounts, moved: moved.size, cells };
+  return { lines, accounts, moved: names.length, cells };
 }
 
 export function listTooLarge(entries: readonly EncodedEntry[]): Refusal {

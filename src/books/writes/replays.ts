@@ -1,25 +1,114 @@
 /**
  * The ledger knows a retry by its bytes. This finds the retries whose bytes differ from those that were booked, and which
- * the ledger has therefore answered with `key_reused`. It only reads.
+ * the ledger has therefore answered with `key_reused`.
+ *
+ * Invariant: it only reads, and compares here. So no other form of an entry is ever sent.
  */
-
-import { repeatsCopy, repeatsStored, repeatsUndone } from "../reads/entries.ts";
+import type { Content } from "../../protocol/books/content.ts";
+import { readEntry, skipRecord } from "../../protocol/books/decode.ts";
+import { EntryView, entryDateWord, entrySecondsWord } from "../../protocol/books/entry.ts";
+import { bookLimits, EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { momentText } from "../../protocol/books/texts.ts";
+import { isBare, isUndone } from "../../protocol/books/undone.ts";
+import type { Expectation } from "../../protocol/books/values.ts";
+import { textAt, textWords } from "../../protocol/books/words.ts";
+import { canonicalJson, isUnder } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
+import { contentOf } from "../transport/item.ts";
+import { encodeEntry } from "./encode-entry.ts";
+import type { Guard } from "./encode-moves.ts";
 import type { EntryItem } from "./entry-item.ts";
-import { withOlderData } from "./older-data.ts";
-import { spreadAsBooked } from "./spread-versions.ts";
 
-/** @param data - The caller's object, for older-data.ts. */
-export async function isReplay(
-  channel: ReadChannel,
-  item: EntryItem,
-  data: unknown,
-): Promise<boolean> {
-  const { key } = item;
-  const spread = await spreadAsBooked(channel, item);
-  const content = spread ?? item.content;
-  if (spread !== null && (await repeatsStored(channel, key, spread))) return true;
-  const older = data === undefined ? null : await withOlderData(channel, key, content, data);
-  if (older !== null && (await repeatsStored(channel, key, older))) return true;
-  return (await repeatsCopy(channel, key, content)) || repeatsUndone(channel, key, content);
+/**
+ * Below format level 6, the ledger could not judge the version of a branch. The library therefore *spread* it: it sent one
+ * expectation for each account of the branch, and the record has those.
+ */
+export const mayBeSpread = ({ isBound }: Guard): boolean => !isBound;
+
+function viewOf({ memory, at, end }: Content): EntryView {
+  const view = new EntryView();
+  view.open(memory, at, end);
+  return view;
+}
+
+/** @param data - The caller's object. */
+export async function isReplay(channel: ReadChannel, item: EntryItem, data: unknown) {
+  const { key, guards, source } = item;
+  let retry = viewOf(item.content);
+  const older = data === undefined ? null : olderData(retry, data);
+  const isSpread = guards.some(mayBeSpread);
+  const isEmpty = retry.moves.lines === 0 && !retry.has(linkFlags);
+  // The ledger takes the retries of two kinds of copies for other entries. An import gives an open hold only the seconds
+  // that are left of it. The copy of a release states the day to which a lock had moved its original.
+  const word = retry.releases ? entryDateWord : entrySecondsWord;
+  const asked = retry.memory.words[retry.at + word]!;
+  if (older === null && !isSpread && !isEmpty && asked === 0) return false;
+
+  const page = await channel.read({ kind: ItemKind.readEntry, text: key });
+  const reader = page.items();
+  const stored = new EntryView();
+  if (page.count === 0 || !stored.openRecord(reader.memory, skipRecord(reader))) return false;
+  // A caller posts an empty entry to learn whether its key has booked something, and takes `key_reused` for a yes. So it
+  // repeats an undone entry, and also the one with only a date that an undo of release 0.3.0 has left.
+  if (isEmpty && (isUndone(stored) || (isBare(stored) && isBare(retry) && retry.date === 0)))
+    return true;
+  if (isSpread) {
+    const { entry, booked } = source!;
+    const expect = asBooked(entry.expect!, guards, readEntry(page.items(), channel.chart!).expect);
+    retry = viewOf(encodeEntry(key, { ...entry, expect }, channel.chart!, booked).content);
+  }
+  const words = stored.memory.words.slice(stored.at, stored.end);
+  const isChanged = retry.releases ? words[word]! > asked : words[word]! < asked;
+  if (asked !== 0 && isChanged && stored.has(EntryFlag.copied)) words[word] = asked;
+  const forms = [retry, older === null ? null : withData(retry, older)];
+  return forms.some((form) => form?.repeats(words, 0, words.length));
+}
+
+/** Release 0.2.0 ignored `toJSON` in an entry's `data`, and stored the object's own fields. Null unless that differs. */
+function olderData({ memory, dataAt }: EntryView, data: unknown): string | null {
+  try {
+    const sent = textAt(memory, dataAt);
+    const older = canonicalJson("data", data, bookLimits.dataBytes, false);
+    // The caller may have changed the object since the call.
+    return older !== sent && canonicalJson("data", data, bookLimits.dataBytes) === sent
+      ? older
+      : null;
+  } catch (error) {
+    if (error instanceof Refused) return null;
+    throw error;
+  }
+}
+
+function withData({ memory, at, dataAt, end }: EntryView, json: string): EntryView | null {
+  const restAt = dataAt + textWords(memory.words, dataAt);
+  const content = contentOf(bookLimits.entryBytes, (writer) => {
+    writer.copy(memory.words, at, dataAt - at);
+    writer.text(json);
+    writer.copy(memory.words, restAt, end - restAt);
+  });
+  return content && viewOf(content);
+}
+
+/** Replaces each version of a branch with the expectations that it became, if the booked entry has them in its place. */
+function asBooked(
+  given: readonly Expectation[],
+  guards: readonly Guard[],
+  booked: readonly Expectation[] = [],
+): Expectation[] {
+  let next = 0;
+  return given.flatMap((expectation, index) => {
+    const guard = guards.find((each) => each.index === index && mayBeSpread(each));
+    const spread: Expectation[] = [];
+    for (const each of booked.slice(next, booked.length - (given.length - 1 - index))) {
+      const { account, currency } = each;
+      if (guard === undefined || !isUnder(account, guard.name) || currency !== guard.currency.code)
+        break;
+      if (spread.some((other) => other.account === account)) break;
+      spread.push(each);
+    }
+    next += Math.max(1, spread.length);
+    const newest = spread.map(({ version }) => version).sort();
+    return guard && newest.at(-1) === momentText(guard.version) ? spread : expectation;
+  });
 }

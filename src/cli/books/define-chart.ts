@@ -53,8 +53,6 @@ export async function defineChart(
     const inUse = names.length === 0 ? "" : `; in use: ${names.join(", ")}`;
     warn({ text: `${pattern} does not get the ${field} of ${wider}${inUse}` });
   }
-  for (const pattern of dryRun ? (merged.sharedRemoved ?? []) : [])
-    warn({ text: `null in shared removes a limit from the branches of ${pattern}` });
   if (merged.needSide !== undefined) warn({ text: needSideText(merged.needSide) });
   for (const { account, fields } of merged.missBelow ?? [])
     warn({

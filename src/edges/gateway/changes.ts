@@ -5,8 +5,9 @@
  * caller was faster, both happen again.
  */
 import type { FastifyRequest } from "fastify";
-import { channelOf, shownChart } from "../../books/book.ts";
+import { channelOf } from "../../books/book.ts";
 import { define } from "../../books/charts/define.ts";
+import { shownChart } from "../../books/reads/methods.ts";
 import { namedAccount } from "../../books/reads/named-account.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";

@@ -208,9 +208,6 @@ export const Defined = object(
           "In a dry run: the stored freezes and limits that leave out accounts below their name.",
       }),
     ),
-    sharedRemoved: optional(
-      listOf(text(), { description: "The patterns in `shared` whose branches lose a limit." }),
-    ),
     newerRevision: optional(Type.Integer({ description: "The book's, if the chart was ignored." })),
   },
   "Defined",
