@@ -130,13 +130,6 @@ export function nameOf(what: string, value: unknown): string {
   return name;
 }
 
-/** A name that only this pattern and wider ones match. No chart can spell out a line feed, so it stands for any part. */
-export const anyNameOf = (pattern: string): string => pattern.replaceAll("*", "\n");
-
-/** A pattern may be called `constructor`. */
-export const ruleAt = <T>(rules: Record<string, T> | undefined, pattern: string): T | undefined =>
-  rules !== undefined && Object.hasOwn(rules, pattern) ? rules[pattern] : undefined;
-
 export function isUnder(name: string, ancestor: string): boolean {
   return (
     ancestor === "" ||

@@ -62,12 +62,6 @@ export function fillTransfer(given: Partial<Transfer>): Transfer | null {
 }
 
 function restFor(flags = 0): Transfer {
-  switch (flags & settles) {
-    case 0:
-      return moving;
-    case void_pending_transfer:
-      return voiding;
-    default:
-      return posting;
-  }
+  if ((flags & settles) === 0) return moving;
+  return (flags & settles) === void_pending_transfer ? voiding : posting;
 }

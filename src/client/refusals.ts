@@ -41,11 +41,7 @@ export class Attempts {
    * Judges a TLS connection that ended without a message. Follow it with `ended`.
    * @returns Its trouble, which has no code unless it counts as a refusal. Null for an ordinary network error.
    */
-  endedInTls(
-    error: Error | null,
-    verified: boolean,
-    lastedMs: number,
-  ): { readonly code: RefusalCode | null; readonly text: string } | null {
+  endedInTls(error: Error | null, verified: boolean, lastedMs: number): Refusal | null {
     this.speaksTls ||= verified;
     const end = explainTlsEnd(error, verified);
     // A proxy accepts and closes connections while its server restarts.

@@ -16,8 +16,8 @@ import {
 import { Refused } from "../../protocol/books/refused.ts";
 import { lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 import { amountIn } from "../../protocol/books/shared.ts";
-import { anyNameOf, ruleAt } from "../input.ts";
 import type { ChartPart } from "../types.ts";
+import { anyNameOf, ruleAt } from "./patterns.ts";
 
 type Section = "accounts" | "shared";
 

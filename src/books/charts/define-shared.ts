@@ -11,7 +11,7 @@ import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts
 import { limitFields } from "../../protocol/books/inheritance.ts";
 import { countRows, writeCount } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { overlap, type Rules } from "../../protocol/books/rules.ts";
+import type { Rules } from "../../protocol/books/rules.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
@@ -19,6 +19,7 @@ import { contentOf } from "../transport/item.ts";
 import { isRequestError, withOutcome } from "../transport/outcome.ts";
 import type { ChartPart } from "../types.ts";
 import { mergedSharedLimit } from "./merge-limits.ts";
+import { allowsSome } from "./patterns.ts";
 
 type Shared = Chart["shared"];
 
@@ -44,11 +45,8 @@ export function mergedShared(
 }
 
 /** A pattern can never be removed, so a misspelt one is refused before it is declared. */
-export function checkCoversAccounts(pattern: string, { inForce }: Rules): void {
-  const parts = pattern.split(":");
-  const isCovered = (rule: string): boolean =>
-    [parts, [...parts, "*"]].some((each) => overlap(rule.split(":"), each));
-  if (Object.keys(inForce).some(isCovered)) return;
+export function checkCoversAccounts(pattern: string, rules: Rules): void {
+  if (allowsSome(rules, pattern)) return;
   throw new Refused(
     "unknown_account",
     `${pattern} in shared would limit nothing, because the chart has no account at or below it; correct it, or add those accounts`,

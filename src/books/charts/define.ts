@@ -33,14 +33,12 @@ import {
   canonicalJson,
   checkFields,
   flagOf,
-  malformed,
   isDryRun,
+  malformed,
   refuseFault,
-  ruleAt,
   textOf,
   tooLarge,
 } from "../input.ts";
-
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
 import type {
@@ -65,6 +63,7 @@ import { addNames, droppedLimits } from "./dropped-limits.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { branchesThatNeedSide } from "./lost-sides.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
+import { ruleAt } from "./patterns.ts";
 import { checkSharedSides } from "./shared-sides.ts";
 import { checkOwnLimits, settingsThatMissBelow } from "./stored-settings.ts";
 import { checkGroupSides } from "./turned-groups.ts";
@@ -158,24 +157,24 @@ export async function define(
 
 /** @param locked - The day in its `lockedThrough`, or 0. */
 function checkPart(book: string, known: KnownChart | null, given: ChartPart, locked: number): void {
-      if (locked > (known?.lockedThrough ?? 0)) {
-        throw new Refused(
-          "malformed",
-          `a chart locks nothing; leave out lockedThrough, and lock through ${dayText(locked)} separately`,
-        );
-      }
-      if (known === null && given.zone === undefined) {
-        throw new Refused(
-          "malformed",
-          `the ledger has no book "${book}" yet, so zone must be given, such as "Europe/Berlin" or "UTC"`,
-        );
-      }
-      if (known?.rules.chart.inherit && given.inherit === false) {
-        throw new Refused(
-          "chart_conflict",
-          "inherit cannot be turned off; to remove the limit of a pattern, give it null",
-        );
-      }
+  if (locked > (known?.lockedThrough ?? 0)) {
+    throw new Refused(
+      "malformed",
+      `a chart locks nothing; leave out lockedThrough, and lock through ${dayText(locked)} separately`,
+    );
+  }
+  if (known === null && given.zone === undefined) {
+    throw new Refused(
+      "malformed",
+      `the ledger has no book "${book}" yet, so zone must be given, such as "Europe/Berlin" or "UTC"`,
+    );
+  }
+  if (known?.rules.chart.inherit && given.inherit === false) {
+    throw new Refused(
+      "chart_conflict",
+      "inherit cannot be turned off; to remove the limit of a pattern, give it null",
+    );
+  }
 }
 
 /** The rules of a section by their patterns as the chart stores them. What has the wrong form passes through. */
@@ -237,7 +236,7 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
     for (const rule of Object.values(given)) trimLimits(rule, chart.currencies);
     const codes = Object.keys(chart.currencies);
     const added = codes.filter((code) => !Object.hasOwn(known?.currencies ?? {}, code));
-    const currencies = { decimals: chart.currencies, all: codes, added };
+    const currencies = { decimals: chart.currencies, added };
     const amounts = new AmountCount();
     // A new currency also changes the rules that the part omits.
     const all = Object.keys({ ...known?.accounts, ...given });

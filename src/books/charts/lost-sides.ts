@@ -2,8 +2,8 @@
  * Finds the branches that a new chart first allows accounts of both sides. A guard or `upTo` on one then needs a `side`,
  * and is refused without it (../writes/unclear-guards.ts), even if the branch never gets such an account.
  */
-import { lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
-import { anyNameOf } from "../input.ts";
+import { lineageOf, type Rules } from "../../protocol/books/rules.ts";
+import { anyNameOf, narrowed } from "./patterns.ts";
 
 /** Large charts could make millions of pairs. */
 const [candidatesMax, listedMax] = [1024, 100];
@@ -17,7 +17,7 @@ export function branchesThatNeedSide(before: Rules, after: Rules): string[] {
   const old = before.chart.accounts;
   const added = Object.keys(after.chart.accounts).filter((text) => !Object.hasOwn(old, text));
   if (added.length === 0) return [];
-  const oldBranches = branchesAbove(Object.keys(old)).map((branch) => branch.split(":"));
+  const oldBranches = branchesAbove(Object.keys(old));
   const found = new Set<string>();
   let candidates = 0;
   const add = (branch: string): void => {
@@ -30,11 +30,7 @@ export function branchesThatNeedSide(before: Rules, after: Rules): string[] {
     add(branch);
     if (found.has(branch) || !branch.includes("*")) continue;
     // It may still mix with the rules of single names, as `sellers:*:owes` does with `sellers:ada:earnings`.
-    const parts = branch.split(":");
-    for (const other of oldBranches) {
-      if (other.length === parts.length && overlap(other, parts))
-        add(parts.map((part, at) => (part === "*" ? other[at] : part)).join(":"));
-    }
+    for (const narrower of narrowed(branch, oldBranches).slice(1)) add(narrower);
   }
   return [...found].slice(0, listedMax);
 }

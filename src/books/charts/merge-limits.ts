@@ -15,7 +15,6 @@ import { amountIn } from "../../protocol/books/shared.ts";
 
 export interface Currencies {
   readonly decimals: Readonly<Record<string, number>>;
-  readonly all: readonly string[];
   /** Those that the stored chart lacks. */
   readonly added: readonly string[];
 }
@@ -42,7 +41,10 @@ export function mergedLimit(
   const others = isForAll ? known : merged[laterCurrencies];
   if (typeof others === "string") {
     // The older currencies have had their turn, and one that lacks the amount was given `null`.
-    const codes = typeof before[laterCurrencies] === "string" ? currencies.added : currencies.all;
+    const codes =
+      typeof before[laterCurrencies] === "string"
+        ? currencies.added
+        : Object.keys(currencies.decimals);
     for (const code of codes) {
       if (!Object.hasOwn(merged, code))
         merged[code] = fitted(others, currencies.decimals[code]!, field);

@@ -1,22 +1,12 @@
 /** Refuses a new pattern in `shared` that would turn guards round: one without `side` takes that of the pattern from then on. */
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { overlap, type Rules } from "../../protocol/books/rules.ts";
+import type { Rules } from "../../protocol/books/rules.ts";
 import type { Side } from "../../protocol/books/values.ts";
-import { anyNameOf } from "../input.ts";
+import { anyNameOf, narrowed } from "./patterns.ts";
 
 /** The names that are tried for one pattern. */
 const namesMax = 1024;
-
-/** The pattern, and a narrower one for each other pattern that treats some of its names differently. */
-function namesOf(parts: readonly string[], others: readonly string[]): string[] {
-  const fill = (other: readonly string[]): string =>
-    parts.map((part, at) => (part === "*" ? (other[at] ?? "*") : part)).join(":");
-  const met = others
-    .map((other) => other.split(":").slice(0, parts.length))
-    .filter((other) => overlap(other, parts));
-  return [...new Set([parts, ...met].map(fill))].slice(0, namesMax);
-}
 
 /**
  * A side can never change, so it must be that of each name's own type, or else of some accounts of its branch. If the
@@ -30,9 +20,9 @@ export function checkSharedSides(before: Rules | undefined, after: Rules): void 
     const type = after.of(name)?.type;
     return type ? sideOf(type) !== side : !rules.onSide(side).hasBranch(name);
   };
-  for (const { text, parts, rule } of after.shared.patterns) {
+  for (const { text, rule } of after.shared.patterns) {
     if (Object.hasOwn(before?.chart.shared ?? {}, text)) continue;
-    const names = namesOf(parts, Object.keys(after.inForce));
+    const names = narrowed(text, Object.keys(after.inForce)).slice(0, namesMax);
     const turned = names.find((name) => turns(name, rule.side));
     if (turned === undefined) continue;
     const other = rule.side === "debit" ? "credit" : "debit";

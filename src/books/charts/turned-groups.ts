@@ -6,10 +6,11 @@
  */
 import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { fixedPrefixOf, lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
+import { fixedPrefixOf, lineageOf, type Rules } from "../../protocol/books/rules.ts";
 import { isUnder } from "../input.ts";
 import { forEachAccount } from "../reads/totals.ts";
 import type { ReadChannel } from "../transport/channel.ts";
+import { allowsSome } from "./patterns.ts";
 
 export async function checkGroupSides(
   channel: ReadChannel,
@@ -17,19 +18,13 @@ export async function checkGroupSides(
   after: Rules,
 ): Promise<void> {
   const old = before.chart.accounts;
-  const otherSide = { debit: before.onSide("credit"), credit: before.onSide("debit") };
   for (const [pattern, { type }] of Object.entries(after.chart.accounts)) {
     if (Object.hasOwn(old, pattern) || before.widerThan(pattern).length > 0) continue;
-    if (!hasRuleBelow(otherSide[sideOf(type)], pattern)) continue;
+    if (!allowsSome(before.onSide(sideOf(type) === "debit" ? "credit" : "debit"), pattern))
+      continue;
     for (const currency of before.currencies.keys())
       await checkGroupsOf(channel, pattern, currency, before, after);
   }
-}
-
-function hasRuleBelow(rules: Rules, pattern: string): boolean {
-  if (!pattern.includes("*")) return rules.hasBranch(pattern);
-  const below = [...pattern.split(":"), "*"];
-  return Object.keys(rules.inForce).some((other) => overlap(other.split(":"), below));
 }
 
 async function checkGroupsOf(

@@ -5,18 +5,10 @@
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { isNameText, nameRules } from "../../protocol/books/chart.ts";
 import { type AccountType, bookLimits } from "../../protocol/books/format.ts";
-import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
+import { fixedPrefixOf, type Rules } from "../../protocol/books/rules.ts";
 import type { Side } from "../../protocol/books/values.ts";
-import {
-  anyNameOf,
-  isUnder,
-  malformed,
-  nameOf,
-  ruleAt,
-  sideNeeded,
-  textOf,
-  unknownAccount,
-} from "../input.ts";
+import { allowsSome, anyNameOf, ruleAt } from "../charts/patterns.ts";
+import { isUnder, malformed, nameOf, sideNeeded, textOf, unknownAccount } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import { checkAccount, checkBranch, sides } from "./totals.ts";
 
@@ -79,13 +71,7 @@ export function selectName(name: string, exact: boolean): Selection {
 
 function selectPattern(pattern: string, exact: boolean): Selection {
   const parts = pattern.split(":");
-  const isAllowed = ({ inForce }: Rules): boolean =>
-    Object.keys(inForce).some((text) => {
-      const rule = text.split(":");
-      return rule.length > parts.length
-        ? !exact && overlap(rule, [...parts, "*"])
-        : overlap(rule, parts);
-    });
+  const isAllowed = (rules: Rules): boolean => allowsSome(rules, pattern, !exact);
   return {
     text: pattern,
     prefix: fixedPrefixOf(pattern),
