@@ -11,7 +11,7 @@ import { Refused } from "../protocol/books/refused.ts";
 import { bookOf, openBook } from "./book.ts";
 import type { ChartNames } from "./charts/chart-names.ts";
 import { checkFields, copyOf, flagOf } from "./input.ts";
-import { requireValues, type Strictness } from "./missing.ts";
+import { requireValues } from "./missing.ts";
 import type { Books, BooksOptions, Nullable, NullableChart } from "./types.ts";
 
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
@@ -69,7 +69,9 @@ export async function openBooks<
   requireValues(strictness, "openBooks", options);
   // Before a file is created.
   requireValues(strictness, "a chart", chart);
-  const books = await openAt(where, bookOf({ book, by }), strictness, ofLedger);
+  const checked = bookOf({ book, by });
+  const { ledger, release } = await ledgerAt(where, ofLedger);
+  const books = await openBook(ledger, checked, release, strictness);
   try {
     if (chart !== undefined) await books.define(chart);
   } catch (error) {
@@ -79,20 +81,12 @@ export async function openBooks<
   return books as Books<ChartNames<Pattern, Code>>;
 }
 
-async function openAt(
-  where: string | URL | object,
-  book: BooksOptions,
-  strictness: Strictness,
-  options: LedgerOptions,
-): Promise<Books> {
+async function ledgerAt(where: string | URL | object, options: LedgerOptions) {
   const isPath =
     typeof where === "string" || (typeof where === "object" && where !== null && "href" in where);
-  if (isPath) {
-    const { ledger, release } = await shareLedger(where as string | URL, options);
-    return openBook(ledger, book, release, strictness);
-  }
+  if (isPath) return shareLedger(where as string | URL, options);
   const stray = ledgerOptionNames.find((name) => options[name] !== undefined);
-  if (stray === undefined) return openBook(where, book, undefined, strictness);
+  if (stray === undefined) return { ledger: where, release: undefined };
   throw new Refused(
     "malformed",
     `${stray} is only for a path or ":memory:"; a client or ledger keeps the options that it was created with`,

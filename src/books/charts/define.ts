@@ -302,27 +302,20 @@ function changesOf(known: Rules | undefined, { chart: after, inForce }: Rules): 
     if (!isDeepStrictEqual(from, to))
       changes.push(JSON.parse(JSON.stringify({ ...subject, from, to })));
   };
-  compare({ field: "revision" }, before?.revision, after.revision);
-  compare({ field: "zone" }, before?.zone, after.zone);
-  compare({ field: "fiscalYearStart" }, before?.fiscalYearStart, after.fiscalYearStart);
-  compare({ field: "inherit" }, before?.inherit, after.inherit);
-  for (const [code, decimals] of Object.entries(after.currencies)) {
-    if (!Object.hasOwn(before?.currencies ?? {}, code))
-      compare({ field: "decimals", of: code }, null, decimals);
-  }
+  for (const field of ["revision", "zone", "fiscalYearStart", "inherit"] as const)
+    compare({ field }, before?.[field], after[field]);
+  for (const [code, decimals] of Object.entries(after.currencies))
+    compare({ field: "decimals", of: code }, ruleAt(before?.currencies, code), decimals);
   for (const [pattern, rule] of Object.entries(inForce)) {
     for (const field of ["type", ...limitFields] as const)
       compare({ field, of: pattern }, ruleAt(known?.inForce, pattern)?.[field], rule[field]);
   }
   for (const [pattern, rule] of Object.entries(after.shared ?? {})) {
     if (rule.counting) continue;
-    const old = known?.shared.patterns.find(({ text }) => text === pattern)?.rule;
+    const old = ruleAt(before?.shared, pattern);
+    const from = old?.counting ? undefined : old;
     for (const field of ["side", ...limitFields] as const)
-      compare(
-        { field: `shared.${field}`, of: pattern },
-        old?.counting ? null : old?.[field],
-        rule[field],
-      );
+      compare({ field: `shared.${field}`, of: pattern }, from?.[field], rule[field]);
   }
   return changes;
 }

@@ -22,33 +22,21 @@ export async function checkGroupSides(
     if (Object.hasOwn(old, pattern) || before.widerThan(pattern).length > 0) continue;
     if (!allowsSome(before.onSide(sideOf(type) === "debit" ? "credit" : "debit"), pattern))
       continue;
-    for (const currency of before.currencies.keys())
-      await checkGroupsOf(channel, pattern, currency, before, after);
-  }
-}
-
-async function checkGroupsOf(
-  channel: ReadChannel,
-  pattern: string,
-  currency: number,
-  before: Rules,
-  after: Rules,
-): Promise<void> {
-  const text = fixedPrefixOf(pattern);
-  const seen = new Set<string>();
-  const visit = (account: string, type: AccountType): void => {
-    for (const group of lineageOf(account)) {
-      if (!isUnder(group, text) || seen.has(group) || before.of(group) !== null) continue;
-      const rule = after.of(group);
-      if (rule === null) continue;
-      seen.add(group);
-      if (sideOf(rule.type) === sideOf(type)) continue;
-      throw new Refused(
-        "chart_conflict",
-        `${group} counts ${sideOf(type)}s as positive, and the type ${rule.type} would change that sign; put the new accounts below it`,
-        { account: group },
-      );
+    const text = fixedPrefixOf(pattern);
+    for (const currency of before.currencies.keys()) {
+      const seen = new Set<string>();
+      const visit = (account: string, first: AccountType): void => {
+        for (const group of lineageOf(account)) {
+          if (!isUnder(group, text) || seen.has(group) || before.of(group) !== null) continue;
+          const rule = after.of(group);
+          if (rule === null) continue;
+          seen.add(group);
+          if (sideOf(rule.type) === sideOf(first)) continue;
+          const message = `${group} counts ${sideOf(first)}s as positive, and the type ${rule.type} would change that sign; put the new accounts below it`;
+          throw new Refused("chart_conflict", message, { account: group });
+        }
+      };
+      await forEachAccount(channel, { text, currency }, visit, () => seen.has(pattern));
     }
-  };
-  await forEachAccount(channel, { text, currency }, visit, () => seen.has(pattern));
+  }
 }

@@ -10,7 +10,7 @@ import type { Entry, Line } from "../../protocol/books/values.ts";
 import { amountOf } from "../money.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import { findEntry, isDueAt } from "./entries.ts";
-import { entrySource, pagesOf } from "./lists.ts";
+import { entrySource, readPage } from "./lists.ts";
 
 /** What a hold reserves between two accounts in one currency. */
 export interface Reserved {
@@ -30,13 +30,11 @@ async function* openHolds(
 ): AsyncGenerator<Entry[]> {
   const filter = { ...(account && { account }), state: "held", knownAt: momentText(at) } as const;
   const flags = QueryFlag.held | (changedThrough === 0 ? 0 : QueryFlag.overdue);
-  const holds = pagesOf(channel, async () => {
-    const { query } = await entrySource(channel, filter);
-    return { query: { ...query, flags, changedThrough }, read: readEntry };
-  });
+  const { query } = await entrySource(channel, filter);
+  const source = { query: { ...query, flags, changedThrough }, read: readEntry };
   let after: string | undefined;
   do {
-    const { items, next } = await holds.page({ after, limit: 1000 });
+    const { items, next } = await readPage(channel, async () => source, { after, limit: 1000 });
     yield items.filter(({ state }) => state === "held");
     after = next;
   } while (after !== undefined);

@@ -46,10 +46,10 @@ export interface OddName {
 interface Expected {
   readonly place: number;
   readonly flags: number;
-  readonly isExact: boolean;
-  /** `SideCode`s. */
+  /** Its side, and `branch` unless it is `exact`. */
+  readonly marks: number;
+  /** A `SideCode`. */
   readonly statedSide: number;
-  readonly judgedSide: number;
   readonly version: bigint;
   readonly min: bigint;
   readonly max: bigint;
@@ -186,11 +186,11 @@ export class Moves {
       const guard = { index, name, currency, isBound, hasSide, version: version ?? 0n };
       this.guards = [...this.guards, guard];
     }
+    const guessed = judgedSide === statedSide ? 0 : ExpectFlag.guessed;
+    const marks = (isExact ? 0 : ExpectFlag.branch) | (judgedSide * ExpectFlag.debit) | guessed;
     const bounds = { min: min?.units ?? 0n, max: max?.units ?? 0n };
-    this.expectations = [
-      ...this.expectations,
-      { place, flags, isExact, statedSide, judgedSide, version: version ?? 0n, ...bounds },
-    ];
+    const expected = { place, flags, marks, statedSide, version: version ?? 0n, ...bounds };
+    this.expectations = [...this.expectations, expected];
   }
 
   /**
@@ -216,7 +216,7 @@ export class Moves {
     return accounts;
   }
 
-  /** @param isJudged - The ledger will judge the expectations, so each gets its marks: its side, and `branch` unless it is `exact`. */
+  /** @param isJudged - The ledger will judge the expectations, so each gets its marks. */
   write(writer: WordWriter, isJudged: boolean): void {
     writer.word(this.accounts);
     for (let place = 0; place < this.accounts; place += 1) {
@@ -229,13 +229,9 @@ export class Moves {
       writeUnits(writer, this.units[line]!);
     }
     writer.word(this.expectations.length);
-    for (const { place, flags, isExact, statedSide, judgedSide, version, min, max } of this
-      .expectations) {
+    for (const { place, flags, marks, version, min, max } of this.expectations) {
       writer.word(place);
-      const side =
-        (judgedSide * ExpectFlag.debit) | (judgedSide === statedSide ? 0 : ExpectFlag.guessed);
-      const own = (isExact ? 0 : ExpectFlag.branch) | side;
-      writer.word(isJudged ? flags | own : flags);
+      writer.word(isJudged ? flags | marks : flags);
       writeInteger(writer, version, 2);
       writeInteger(writer, min, 4);
       writeInteger(writer, max, 4);

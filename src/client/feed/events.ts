@@ -9,8 +9,8 @@ import { onAbort } from "../abort.ts";
 import type { CallOptions } from "../call.ts";
 import { type Memory, shown } from "../fields.ts";
 import type { Request } from "../forms.ts";
+import { refuseUnknown } from "../options.ts";
 import { realClearTimeout, realSetTimeout } from "../real-timers.ts";
-import { unknownName } from "../short-records.ts";
 import { parseCursor } from "./cursor.ts";
 import { decodePage, type FeedQuery, feedRequestOf } from "./page.ts";
 import type { FeedEvent, FeedOptions, FeedPage } from "./types.ts";
@@ -29,8 +29,7 @@ const optionNames = ["after", "book", "limit", "signal", "timeoutMs"];
 function queryOf(options: FeedOptions, limitMin: number): FeedQuery {
   if (typeof options !== "object" || options === null)
     throw new TypeError(`the feed takes options such as { after: cursor }, got ${shown(options)}`);
-  for (const name in options)
-    if (!optionNames.includes(name)) throw new TypeError(unknownName("option", name, optionNames));
+  refuseUnknown("the feed", options, optionNames);
   const { after, book, limit = feedEventsMax } = options;
   // A tenant without a book must not get the whole feed.
   if ("book" in options && !(typeof book === "string" && bookNamePattern.test(book)))
