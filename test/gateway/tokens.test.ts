@@ -221,8 +221,9 @@ test("only an administrator of the book changes a shared limit", async () => {
   const root = "/v1/books/limited";
   const shared = { "wallets:*": { side: "credit", max: "10" } };
   await as("owner").put(`${root}/chart`, { ...chart, shared });
+  const higher = { revision: 1, shared: { "wallets:*": { max: "20" } } };
   const changes = async (token: string) => [
-    (await as(token).put(`${root}/chart`, { shared: { "wallets:*": { max: "20" } } })).status,
+    (await as(token).put(`${root}/chart`, higher)).status,
     (await as(token).put(`${root}/chart`, { shared: { wallets: { side: "credit" } } })).status,
     (await as(token).send("PATCH", `${root}/accounts/${ada}`, { shared: { max: "30" } })).status,
   ];
@@ -230,5 +231,5 @@ test("only an administrator of the book changes a shared limit", async () => {
     expect(await changes(token)).toEqual([403, 403, 403]);
     expect((await as(token).get(`${root}/accounts/${ada}`)).body.shared.max).toBe("10");
   }
-  expect(await changes("owner")).toEqual([204, 204, 204]);
+  expect(await changes("owner")).toEqual([200, 204, 204]);
 });

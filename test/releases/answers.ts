@@ -65,11 +65,22 @@ export async function expectLevel4Answers(open: Open, sameHistory = true): Promi
   expect(await level4.askSide(side)).toMatchObject(released.side);
 }
 
-/** For books from level 5 on. It also posts entries, so a ledger can be asked only once. */
+/**
+ * The one recorded answer that today's library changes. The payout `backwards` has a guard without a side on a branch
+ * with both sides. The ledger refuses it because the guard fails, but the library now refuses it first.
+ */
+export function forToday(more: level4.Answers): level4.Answers {
+  const fleet = more["fleet"] as { results: level4.Answers } | undefined;
+  if (fleet === undefined) return more;
+  return { ...more, fleet: { ...fleet, results: { ...fleet.results, backwards: "malformed" } } };
+}
+
+/** For books from level 5 on, with today's library. It also posts entries, so a ledger can be asked only once. */
 export async function expectBookAnswers(
   release: keyof typeof questionsOf,
   open: Open,
   recorded: Recorded,
 ): Promise<void> {
-  expect(await record(questionsOf[release], open, recorded.moment)).toMatchObject(recorded);
+  const expected = { ...recorded, more: forToday(recorded.more) };
+  expect(await record(questionsOf[release], open, recorded.moment)).toMatchObject(expected);
 }

@@ -20,8 +20,8 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { expectBookAnswers, recordedBooks } from "./answers.ts";
-import { type Open, questionsOf, type Recorded } from "./book-sets.ts";
+import { expectBookAnswers, forToday, recordedBooks } from "./answers.ts";
+import { type Open, questionsOf, type Recorded, record } from "./book-sets.ts";
 import { type Library, lastRelease, releasedLevel, releasedLibrary } from "./modules.ts";
 import { releasedMain, unpacked } from "./released.ts";
 
@@ -111,14 +111,16 @@ export function testBookSets(release: keyof typeof questionsOf, variantTest: typ
     expect(pacioli(["import", `--addresses=${port}`, ...files])).toMatchObject({ status: 0 });
     const open = connect([port]);
     expect(await questions.askFigures(open)).toMatchObject(released.imported.figures);
-    expect(await questions.writeMore(open)).toMatchObject(released.imported.more);
+    expect(await questions.writeMore(open)).toMatchObject(forToday(released.imported.more));
   });
 
   if (release === lastRelease) {
     test(`the library of ${release} works with this server, after a raise`, async () => {
       const port = await serve(copyOf("stopped"));
       await untilLevel([port], levelLatest.number);
-      await expectAnswers(connect([port], releasedLibrary(release)), released.stopped);
+      const open = connect([port], releasedLibrary(release));
+      const { stopped } = released;
+      expect(await record(questions, open, stopped.moment)).toMatchObject(stopped);
     });
 
     variantTest(`this library works with the server of ${release}`, async () => {

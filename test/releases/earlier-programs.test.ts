@@ -46,6 +46,10 @@ test("entries that 0.4.0 booked past their guards can be retried, and the same g
     replayed: true,
   });
   await expect(books.post("backwards", payout("bob", 100))).rejects.toMatchObject({
+    code: "malformed",
+    message: expect.stringContaining("side"),
+  });
+  await expect(books.post("backwards", payout("bob", 100, "credit"))).rejects.toMatchObject({
     code: "expectation_failed",
     account: "sellers:bob",
     message: expect.stringContaining("would have -30.00 USD, not at least 0.00 USD"),
