@@ -52,11 +52,15 @@ test("a cursor of another ledger is of another history", async () => {
   await expect(second.books.entries().page({ after })).rejects.toThrow(HistoryChanged);
 });
 
-test("a cursor without its checks is refused", async () => {
+test("a cursor of 0.2.0 continues its list, and shows true balances in any other", async () => {
   const { books } = await withDeposits();
-  const { next } = await books.statement(ada, "USD").page({ limit: 2 });
+  const rows = await all(books.statement(ada, "USD"));
+  const { next } = await books.statement(ada, "USD", { order: "newest" }).page({ limit: 2 });
   const after = next!.replace(/_[\da-f]{24}$/, "");
-  await expect(books.statement(ada, "USD").page({ after })).rejects.toThrow("`next` of a page");
+  const rest = async (order: "oldest" | "newest") =>
+    (await books.statement(ada, "USD", { order }).page({ after })).items;
+  expect(await rest("newest")).toEqual(rows.slice(0, 3).reverse());
+  expect(await rest("oldest")).toEqual(rows.slice(2));
 });
 
 test.each([
@@ -115,6 +119,13 @@ test("a server that leaves no gap between ops gets its exact moment back", async
   const older = Object.assign(send.bind(null), send, { lastReply });
   const report = await (await openBooks(withSender(older, ledger))).report("income", "USD");
   expect(report.knownAt).toBe(recorded);
+});
+
+test("a cursor of 0.2.0 from a later moment than the ledger has is of another history", async () => {
+  const { books } = await withDeposits();
+  const { next } = await books.entries().page({ limit: 1 });
+  const after = next!.replace(/_[\da-f]{24}$/, "").replace(/^\d/, "8");
+  await expect(books.entries().page({ after })).rejects.toThrow(HistoryChanged);
 });
 
 test("a refund of zero reverses nothing", async () => {

@@ -155,6 +155,15 @@ test("a name with a type counts the holds of both sides, as its guards do", asyn
   }
 });
 
+test("a cursor of 0.2.0 continues on the stated side", async () => {
+  const { books } = await open();
+  await trade(books, ["ada"]);
+  const { next } = await books.statement("bank", "USD").page({ limit: 1 });
+  const after = next!.replace(/_[\da-f]{24}$/, "");
+  const { items } = await books.statement("bank", "USD", { side: "credit" }).page({ after });
+  expect(items).toMatchObject([{ change: usd(30), balance: usd(-70) }]);
+});
+
 interface Move {
   readonly debit: string;
   readonly credit: string;

@@ -16,7 +16,7 @@ import { checkBooks } from "../../src/tools/copy/import/book-steps.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
-import { all, line } from "../books/shop.ts";
+import { all, line, unchecked } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { libraryAt, openAt } from "./old-ledgers.ts";
@@ -188,7 +188,9 @@ const payout = (amount: number): NewEntry => ({
 test.each(firstInCi(1, [levelLatest.number, 7, 6]))(
   "a guard keeps its side in an undo at level %i, and when it is resubmitted",
   async (level) => {
-    const { ledger, books, reopen } = await openAt(level, { chart });
+    const { ledger, books: opened, reopen } = await openAt(level, { chart });
+    // Only an earlier library sends a guard without a side there.
+    const books = level === levelLatest.number ? unchecked(opened) : opened;
     await books.post("wrong", { lines: [line("bank", earnings, 100)] });
     await books.post("fee", { lines: [line(owes, "bank", 30)] });
     await books.post("sale", { lines: [line("bank", earnings, 100)] });

@@ -2,7 +2,8 @@
  * The `next` of a page: `KNOWN-AT_DAY_ROW_BALANCE_CHECKS`. It holds the list's moment and position, and for a statement
  * its running balance. So nothing is kept between two pages, here or in the ledger.
  *
- * These numbers mean something only for one query and one history, so a cursor ends with a check of each.
+ * These numbers mean something only for one query and one history, so a cursor ends with a check of each. Those of
+ * release 0.2.0 have none, and are still read.
  */
 import { createHash } from "node:crypto";
 import { HistoryChanged } from "../../core/request-error.ts";
@@ -13,11 +14,9 @@ import { malformed } from "../input.ts";
 
 export interface Cursor extends Position {
   readonly balance: bigint;
-  /** Of the query, then of the history. */
-  readonly checks: string;
+  /** Of the query, then of the history. Absent in a cursor of 0.2.0, whose balance may be of any list. */
+  readonly checks?: string | undefined;
 }
-
-type Place = Omit<Cursor, "checks">;
 
 /** What a cursor belongs to. */
 export interface Origin {
@@ -27,7 +26,7 @@ export interface Origin {
   readonly history: string;
 }
 
-const pattern = /^(\d{1,19})_(\d{1,6})_(\d{1,15})_(-?\d{1,45})_([\da-f]{24})$/;
+const pattern = /^(\d{1,19})_(\d{1,6})_(\d{1,15})_(-?\d{1,45})(?:_([\da-f]{24}))?$/;
 const checkSize = 12;
 
 export function parseCursor(after: unknown): Cursor {
@@ -40,25 +39,26 @@ export function parseCursor(after: unknown): Cursor {
     from: Number(from),
     row: Number(row),
     balance: BigInt(balance!),
-    checks: checks!,
+    checks,
   };
 }
 
-const numbersOf = ({ knownAt, from, row, balance }: Place): string =>
+const numbersOf = ({ knownAt, from, row, balance }: Cursor): string =>
   [knownAt, from, row, balance].join("_");
 
 export const checkOf = (value: unknown): string =>
   createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, checkSize);
 
 /** The query's `knownAt` is left out: the first page has fixed the moment, so later ones need not repeat it. */
-function queryCheck(cursor: Place, { book, query, variant }: Omit<Origin, "history">): string {
+function queryCheck(cursor: Cursor, { book, query, variant }: Omit<Origin, "history">): string {
   const { kind, text, tags, currency, flags, from, through } = query;
   const parts = [numbersOf(cursor), book, kind, text, tags, currency, flags, from, through];
   return checkOf(variant === undefined ? parts : [...parts, variant]);
 }
 
+/** False for a cursor of 0.2.0, which does not say. */
 export function belongsTo(cursor: Cursor, origin: Omit<Origin, "history">): boolean {
-  return cursor.checks.startsWith(queryCheck(cursor, origin));
+  return cursor.checks?.startsWith(queryCheck(cursor, origin)) ?? false;
 }
 
 export const otherList = (): Refused =>
@@ -67,7 +67,7 @@ export const otherList = (): Refused =>
     "after belongs to another list; repeat the account, filter, period, order and side of the first page",
   );
 
-export function cursorText(cursor: Place, origin: Origin): string {
+export function cursorText(cursor: Cursor, origin: Origin): string {
   return `${numbersOf(cursor)}_${queryCheck(cursor, origin)}${checkOf(origin.history)}`;
 }
 
@@ -75,8 +75,9 @@ export const listChanged = (): HistoryChanged =>
   new HistoryChanged(undefined, "read the list from its first page");
 
 export function checkCursor(cursor: Cursor, origin: Origin): void {
+  const { checks } = cursor;
   const { knownAt = 0n } = origin.query;
   const isLater = knownAt !== 0n && cursor.knownAt > knownAt;
-  if (isLater || !belongsTo(cursor, origin)) throw otherList();
-  if (!cursor.checks.endsWith(checkOf(origin.history))) throw listChanged();
+  if (isLater || (checks !== undefined && !belongsTo(cursor, origin))) throw otherList();
+  if (checks !== undefined && !checks.endsWith(checkOf(origin.history))) throw listChanged();
 }

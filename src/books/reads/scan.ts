@@ -7,7 +7,7 @@
  */
 import type { Position } from "../../protocol/books/items.ts";
 import { dayText } from "../../protocol/books/texts.ts";
-import type { ReadChannel } from "../transport/channel.ts";
+import { itemsOf, type ReadChannel } from "../transport/channel.ts";
 import type { PageOptions, ScanPage } from "../types.ts";
 import { type Cursor, checkCursor, cursorText, listChanged } from "./cursor.ts";
 import { pageAsked, type Source } from "./lists.ts";
@@ -55,13 +55,10 @@ async function scanFrom<Item, T>(
     let page = await channel.read({ ...query, ...position, limit: requestItems });
     const { knownAt } = page.next;
     if (knownAt < (cursor?.knownAt ?? 0n)) throw listChanged();
-    const reader = page.items();
-    const seen: { item: Item; index: number; words: number }[] = [];
-    for (let index = 0; index < page.count; index += 1) {
+    const seen = itemsOf(page, (reader) => {
       const start = reader.at;
-      const item = source.read(reader, channel.chart!, knownAt);
-      if (item !== null) seen.push({ item, index, words: reader.at - start });
-    }
+      return { item: source.read(reader, channel.chart!, knownAt), words: reader.at - start };
+    }).flatMap(({ item, words }, index) => (item === null ? [] : [{ item, index, words }]));
     const results = await select(
       seen.map(({ item }) => item),
       knownAt,

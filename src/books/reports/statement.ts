@@ -7,8 +7,14 @@
  */
 import { checkReply } from "../../protocol/books/content.ts";
 import { readEntry } from "../../protocol/books/decode.ts";
-import { type AccountType, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
-import { accountTotals, type Query, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
+import { type AccountType, ItemKind, QueryFlag, queryRowMax } from "../../protocol/books/format.ts";
+import {
+  accountTotals,
+  type Position,
+  type Query,
+  sumsTag,
+  TotalsFlag,
+} from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Entry } from "../../protocol/books/values.ts";
 import { flagOf, isUnder, nameOf } from "../input.ts";
@@ -19,13 +25,14 @@ import { selectName, sideOfSum } from "../reads/selection.ts";
 import {
   addSum,
   forEachAccount,
+  netAt,
   periodOf,
   signOfSide,
   statedSide,
   sumAt,
   zeroSum,
 } from "../reads/totals.ts";
-import type { ReadChannel } from "../transport/channel.ts";
+import { itemsOf, type ReadChannel } from "../transport/channel.ts";
 import type {
   PageOptions,
   StatementOptions,
@@ -110,19 +117,23 @@ class Statement {
     };
   }
 
-  continued(cursor: Cursor): Source<StatementRow> {
-    const { exact } = this.options;
-    const forms: Form[] = [1n, -1n].flatMap((sign) =>
-      exact ? [] : [false, true].map((merges) => ({ exact: false, merges, sign })),
-    );
-    // The cursor of one account leaves its sign to the chart.
-    const { rules } = this.channel.chart!;
-    if (exact !== false && rules.of(this.name) !== null)
-      forms.push({ exact: true, sign: signOfSide(this.sideOf()!) });
-    const sources = forms.map((form) => this.source(form, cursor.balance));
-    const own = sources.find((each) => belongsTo(cursor, { book: this.channel.book, ...each }));
-    if (own === undefined) throw otherList();
-    return own;
+  /** `readPage` refuses a cursor that fits no form. */
+  async continued(cursor: Cursor): Promise<Source<StatementRow>> {
+    const { channel, name, options } = this;
+    for (const sign of options.exact ? [] : [1n, -1n]) {
+      for (const merges of [false, true]) {
+        const group = this.source({ exact: false, merges, sign }, cursor.balance);
+        if (belongsTo(cursor, { book: channel.book, ...group })) return group;
+      }
+    }
+    if (options.exact === false) throw otherList();
+    const rule = channel.chart!.rules.of(name) ?? (await channel.readChart()).rules.of(name);
+    if (rule === null) throw otherList();
+    const sign = signOfSide(this.sideOf()!);
+    if (cursor.checks !== undefined) return this.source({ exact: true, sign }, cursor.balance);
+    const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
+    const net = await netBefore(channel, this.query, { ...cursor, row });
+    return this.source({ exact: true, sign }, sign * net);
   }
 
   private sideOf(anyType?: AccountType): StatementOptions["side"] {
@@ -220,3 +231,19 @@ const namesIn = (postings: readonly Side[], field: "account" | "counterAccount")
 
 const netOf = (postings: readonly Side[]): bigint =>
   postings.reduce((net, { side, amount }) => net + signOfSide(side) * unitsOf(amount), 0n);
+
+/** Debits less credits of one account before a position: the total of that day, less its postings from there on. */
+async function netBefore(channel: ReadChannel, query: Query, position: Position): Promise<bigint> {
+  const day = { ...query, knownAt: position.knownAt, through: position.from };
+  let net = 0n;
+  const exact = { ...day, from: 0, flags: QueryFlag.exact };
+  await forEachAccount(channel, exact, (_name, _type, words, at) => {
+    net = netAt(words, at + accountTotals.through);
+  });
+  for (let page = { next: position, more: true }; page.more; ) {
+    const rows = await channel.read({ ...day, ...page.next, limit: 1000 });
+    for (const posting of itemsOf(rows, readPosting)) net -= posting.net;
+    page = rows;
+  }
+  return net;
+}
