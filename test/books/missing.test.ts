@@ -258,6 +258,7 @@ test("a new name or key has no word for a missing value", async () => {
     "undefined",
     "null",
     "[object Object]",
+    "[object Promise]",
     "a-null",
     "a_undefined_b",
     "é:null",

@@ -108,7 +108,7 @@ test("an item is refunded once, again after its bounce, and never at the cost of
   const { books } = await openShop();
   await postAll(books, { order: furniture, chair: refund(80, "Chair") });
   await expect(books.post("twice", refund(80, "Chair"))).rejects.toThrow(
-    '0.00 USD of "order" are left to reverse between its accounts for "Chair"; to go beyond an item, drop its memo',
+    '0.00 USD of "order" are left to reverse between its accounts for "Chair"; only if you mean to pay more than that item, drop its memo',
   );
   await postAll(books, { bounce: { reverses: "chair" }, again: refund(80, "Chair") });
   expect(await codeOf(books.post("twice", { reverses: "bounce" }))).toBe("exceeds_original");

@@ -597,7 +597,9 @@ test("refunds name their item, and a bounce gives it back once", async () => {
   expect((await put("again", refund)).body).toMatchObject({ state: "posted" });
   expect((await put("third", refund)).body).toMatchObject({
     code: "exceeds_original",
-    detail: expect.stringContaining('for "Chair"; to go beyond an item, drop its memo'),
+    detail: expect.stringContaining(
+      'for "Chair"; only if you mean to pay more than that item, drop its memo',
+    ),
   });
 });
 

@@ -63,7 +63,7 @@ function checkUnchanged(place: Place, before: Rules, after: Rules): void {
     const currency = code === laterCurrencies ? "" : ` ${code}`;
     throw new Refused(
       "chart_conflict",
-      `${nameOf(place)} is ${from}${currency}; to ${to === null ? "remove" : "change"} it, give the chart revision: ${(before.chart.revision ?? 0) + 1}`,
+      `${nameOf(place)} is ${from}${currency} in the book; write that if your chart is outdated, or to ${to === null ? "remove" : "change"} it on purpose, give the chart revision: ${(before.chart.revision ?? 0) + 1}`,
     );
   }
 }

@@ -104,9 +104,8 @@ export class KnownChart implements Currencies {
   }
 
   private lacks(currency: string): never {
-    throw new Refused(
-      "unknown_currency",
-      `the chart has no currency ${currency}; add it with define()`,
-    );
+    const some = this.currencies.slice(0, 5).map(({ code }) => code);
+    const message = `the chart has no currency ${currency}; write one that it has (${some.join(", ")}${this.currencies.length > 5 ? ", …" : ""}), or add it with define()`;
+    throw new Refused("unknown_currency", message);
   }
 }

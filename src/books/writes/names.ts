@@ -18,7 +18,7 @@ const shapingJoiners =
   /(?<=[\u094d\u09cd\u0a4d\u0acd\u0b4d\u0bcd\u0c4d\u0ccd\u0d4d\u0dca])[\u200c\u200d](?=\p{L})|(?<=[\u0626\u0628\u062a-\u062e\u0633-\u063a\u0641-\u0647\u064a\u067e\u0686\u06a9\u06af\u06cc])\u200c(?=[\u0622-\u064a\u0671-\u06d3])/gu;
 
 /** A digit continues a word, because "7null3" occurs in random ids. So does "NaN", even alone. */
-const missingWord = /(?<![\p{L}\p{N}])(?:undefined|null)(?![\p{L}\p{N}])|\[object Object\]/u;
+const missingWord = /(?<![\p{L}\p{N}])(?:undefined|null)(?![\p{L}\p{N}])|\[object \w+\]/u;
 /** Every post runs this, which is much faster. */
 const mayBeMissing = /null|undefined|\[obj/;
 

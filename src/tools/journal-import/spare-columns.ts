@@ -106,7 +106,7 @@ export class SpareColumns {
       .map(({ column }) => shown(column.name));
     if (skipsUnknown || names.length === 0) return;
     throw file.error(
-      `the import does not understand the values in ${names.join(", ")}; give each column a role with --columns=ROLE=NAME, or add --skip-unknown-columns if none changes what is booked.`,
+      `the import does not understand the values in ${names.join(", ")}; give each column a role with --columns=ROLE=NAME (such as voucher, memo or tag), or add --skip-unknown-columns if none changes what is booked.`,
     );
   }
 
