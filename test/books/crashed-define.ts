@@ -24,5 +24,6 @@ export async function defineUntilCrash(
     throw crash;
   };
   const end = await define(channel, { shared }).catch((error: unknown) => error);
-  if (end !== crash) throw new Error("define did not count", { cause: end });
+  // Its caller may have to tell an eviction from other errors.
+  if (end !== crash) throw end instanceof Error ? end : new Error("define did not count");
 }

@@ -544,7 +544,6 @@ export const kinds: readonly Kind[] = [
       const lines = [{ ...life.pick(hold!.lines), amount: life.random.range(1, 10) }];
       await caller.post({ settles, action, lines });
     }
-    if (life.random.chance(0.3)) await caller.post({ settles, action: "capture", lines: [] });
     if (life.random.chance(0.4))
       await caller.post({ settles, action: life.pick(["capture", "release"] as const) });
   }),

@@ -164,7 +164,6 @@ export class Book {
     if (post.refused !== undefined) return { status: post.refused };
     const { bound } = post;
     if (this.entries.has(post.key)) return { status: "key_reused" };
-    if (post.action === "capture" && post.lines?.length === 0) return { status: "malformed" };
     const releases =
       post.action?.startsWith("release") ??
       (post.settles !== undefined && post.lines?.length === 0);

@@ -80,7 +80,7 @@ function judgeClaims(life: Life, printed: Printed): void {
   const { plain, books } = life.model;
   const expiries = [...plain.pendingStates.values()].filter((state) => state === "expired").length;
   const entries = [...books.values()].flatMap((book) => [...book.entries.values()]);
-  const said = [/imported (\S+) accounts/, /accounts and (\S+) transfers/].map((pattern) =>
+  const said = [/imported (\S+) accounts/, /accounts and (\S+) transfers?/].map((pattern) =>
     countIn(printed, pattern),
   );
   const counts = [plain.accounts.size, plain.transfers.size + expiries];

@@ -35,6 +35,18 @@ export const rare: Readonly<Record<string, string>> = {
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
   "a quorum lacks a prepare, and waits for the other replicas":
     "test/consensus/without-vote.test.ts",
+  // A seed books about a hundred entries. That test runs the same workload until it has met each of these.
+  "books: branch reaches its name's limit": "test/books/model.test.ts",
+  "books: count lacks room": "test/books/model.test.ts",
+  "books: forced below a frozen name": "test/books/model.test.ts",
+  "books: forced past a name's sum": "test/books/model.test.ts",
+  "books: item is refunded again after a bounce": "test/books/model.test.ts",
+  "books: limit counts again": "test/books/model.test.ts",
+  "books: old field keeps its meaning": "test/books/model.test.ts",
+  "books: refused above its target": "test/books/model.test.ts",
+  "books: refused as short": "test/books/model.test.ts",
+  "books: refused by a name's sum after its list moved it": "test/books/model.test.ts",
+  "books: reversal of an old bounce": "test/books/model.test.ts",
   // Only at level 6 exactly, which few old logs with books have.
   "books: side below level 7": "test/releases/lockstep-level-7.test.ts",
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
