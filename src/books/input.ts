@@ -29,11 +29,8 @@ export function unknownAccount(account: string, line?: number): Refused {
   );
 }
 
-export const addSide =
-  'add side: "credit" if what you owe counts as positive, or side: "debit" if what you have or are owed does';
-
 export function sideNeeded(account: string): Refused {
-  const message = `the accounts of ${account} may have both sides, so the sign of their sum is unclear; ${addSide}`;
+  const message = `the accounts of ${account} may have both sides, so the sign of their sum is unclear; add side: "credit" if what you owe counts as positive, or side: "debit" if what you have or are owed does`;
   return new Refused("malformed", message, { account });
 }
 

@@ -237,6 +237,19 @@ test("a guard that misses a line's branch by letter case is refused, unless its 
   expect(await tried(books, { ...both, lines: [line, credit("Ada:earnings", 1)] })).toBe("ok");
 });
 
+test("a guard of a whole capture or reversal must match the letter case of its target's lines", async () => {
+  const books = await openSellers({});
+  const lines = [credit("ada:earnings", 5)];
+  await books.post("sale", { lines });
+  await books.post("held", { lines, hold: {} });
+  for (const link of [{ settles: "held" }, { reverses: "sale" }]) {
+    const post = (account: string) =>
+      books.post(Object.keys(link).join(), { ...link, expect: [{ ...owed, account }] });
+    await expect(post("sellers:Ada")).rejects.toThrow("write sellers:ada");
+    expect((await post("sellers:ada")).state).toBe("posted");
+  }
+});
+
 test("letter case counts alike in every script", async () => {
   const books = await openSellers({});
   const entry = guarded(debit("οδος:earnings", 1), { ...owed, account: "sellers:ΟΔΟΣ" });

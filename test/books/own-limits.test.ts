@@ -29,7 +29,8 @@ test.each([
   const books = await open();
   await books.update("wallets:bob", { min: "0", shared: { min: "0" } });
   await books.update(ada, plain);
-  const addEuros = () => books.define({ currencies: { EUR: 2 } });
+  const shared = { "wallets:*": { max: null } };
+  const addEuros = () => books.define({ currencies: { EUR: 2 }, shared });
   await expect(addEuros()).rejects.toMatchObject({
     code: "chart_conflict",
     account: ada,
@@ -44,6 +45,30 @@ test.each([
   expect(await post("out", ada, "bank")).toBe("below_minimum");
   expect(await post("in", "bank", ada)).toBe("ok");
 });
+
+test.each([
+  [{ max: { USD: "5" } }, "accounts", "give wallets:* a max"],
+  [{ shared: { max: { USD: "5" } } }, "shared", "give wallets:* in shared a max"],
+])(
+  "a new currency leaves %j without a limit only if the call says so",
+  async (own, section, advice) => {
+    for (const [max, outcome] of [
+      [{ USD: null, EUR: "7" }, "above_maximum"],
+      [null, "ok"],
+    ] as const) {
+      const books = await open();
+      await books.update(ada, own);
+      const currencies = { EUR: 2 };
+      await expect(books.define({ currencies })).rejects.toMatchObject({
+        code: "chart_conflict",
+        account: ada,
+        message: expect.stringContaining(advice),
+      });
+      await books.define({ currencies, [section]: { "wallets:*": { max } } });
+      expect(await codeOf(books.post("in", { lines: [line("bank", ada, "8 EUR")] }))).toBe(outcome);
+    }
+  },
+);
 
 test("a name with a limit gets its first pattern below only if the limit says exact", async () => {
   const books = await open();

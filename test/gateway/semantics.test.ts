@@ -41,6 +41,8 @@ test("null or empty lines take everything only from a generated client", async (
     { reverses: "order", lines: [] },
     { reverses: "order", lines: null, data: { reason: "broken" } },
     { reverses: "order", lines: null, memo: null },
+    { reverses: "order", lines: null, memo: null, data: { reason: "broken" } },
+    { settles: "cart", lines: null, memo: null, data: null },
     { settles: "cart", lines: null },
     { settles: "cart", action: "capture", lines: null },
     { settles: "cart", action: "capture", lines: [] },

@@ -122,7 +122,7 @@ export async function define(
       if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
       const added = known === null ? undefined : rules.currencies[known.currencies.length];
       if (added !== undefined && channel.strictness !== "copying")
-        await checkOwnLimits(channel, added);
+        await checkOwnLimits(channel, added, rules, stated);
       if (dryRun && known !== null) await addNames(channel, unlimited, rules);
       // A rule may state what it has inherited so far, which only matters when the wider limit changes.
       const restates =

@@ -9,7 +9,8 @@ import { isUnder, none, sideNeeded } from "../input.ts";
 import type { NullableEntry } from "../nullable.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 
-function misspeltGuard({ expect }: NullableEntry, { names }: EncodedEntry): Refused | null {
+/** @param names - Of the accounts that the entry moves. */
+export function misspeltGuard({ expect }: NullableEntry, names: readonly string[]): Refused | null {
   for (const { account } of expect ?? none) {
     const guard = account.normalize();
     if (names.some((name) => isUnder(name, guard))) continue;
@@ -38,11 +39,11 @@ function sideless(entry: NullableEntry, { guards, branchLines }: EncodedEntry): 
 export function hasClearGuards(rules: Rules, entry: NullableEntry, encoded: EncodedEntry): boolean {
   for (const name of sideless(entry, encoded))
     if (rules.of(name) === null && (rules.isMixed(name) || !rules.hasBelow(name))) return false;
-  return misspeltGuard(entry, encoded) === null;
+  return misspeltGuard(entry, encoded.names) === null;
 }
 
 /** @param rules - Of the newest chart. */
 export function refusalOfGuards(rules: Rules, entry: NullableEntry, encoded: EncodedEntry) {
   const mixed = sideless(entry, encoded).find((name) => rules.isMixed(name));
-  return misspeltGuard(entry, encoded) ?? (mixed === undefined ? null : sideNeeded(mixed));
+  return misspeltGuard(entry, encoded.names) ?? (mixed === undefined ? null : sideNeeded(mixed));
 }
