@@ -12,19 +12,15 @@ import {
 import { forms } from "../../src/tools/shell/forms.ts";
 import { pagesIn } from "./pages.ts";
 
-/** The text of a page, or with `page#Title` that of one of its main sections. */
-function proseOf(place: string): string {
-  const [name, title] = place.split("#");
-  const { prose } = pagesIn(`docs/reference/${name}.md`)[0]!;
-  return title === undefined ? prose : prose.split(`\n## ${title}\n`)[1]!.split("\n## ")[0]!;
-}
+const page = pagesIn("docs/reference/records.md")[0]!.prose;
 
-/** The names that have a section or a table row of their own, each with its text. */
-function explanationsIn(place: string): Map<string, string> {
-  const prose = proseOf(place);
-  const sections = prose.matchAll(/^#{3,4} (\S+)\n\n([^#\n].*)/gm);
-  const rows = prose.matchAll(/^\| `(\w+)` \| ([^|\n]+) \|$/gm);
-  return new Map([...sections, ...rows].map(([, name, text]) => [name!, text!]));
+/** The text of one of the page's main sections. */
+const proseOf = (title: string): string => page.split(`\n## ${title}\n`)[1]!.split("\n## ")[0]!;
+
+/** The names that have a table row of their own, each with its text. */
+function explanationsIn(title: string): Map<string, string> {
+  const rows = proseOf(title).matchAll(/^\| `(\w+)` \| ([^|\n]+) \|$/gm);
+  return new Map([...rows].map(([, name, text]) => [name!, text!]));
 }
 
 /** Names of an enum with their numbers, without those for nothing. */
@@ -36,16 +32,13 @@ const numbersOf = (values: Readonly<Record<string, string | number>>): [string, 
 const balances = ["debits_pending", "debits_posted", "credits_pending", "credits_posted"];
 
 test.each([
-  ["account", [...Object.keys(forms["create_accounts"]!.fields), "reserved"]],
-  ["transfer", Object.keys(forms["create_transfers"]!.fields)],
-  ["queries#Filters", Object.keys(forms["get_account_transfers"]!.fields)],
-  ["queries#Filters", Object.keys(forms["query_transfers"]!.fields)],
-  [
-    "queries#Filters",
-    numbersOf({ ...AccountFilterFlags, ...QueryFilterFlags }).map(([name]) => name),
-  ],
-  ["queries#AccountBalance", [...balances, "timestamp"]],
-  ["README#Results", ["status", "timestamp"]],
+  ["Account", [...Object.keys(forms["create_accounts"]!.fields), "reserved"]],
+  ["Transfer", Object.keys(forms["create_transfers"]!.fields)],
+  ["Filters", Object.keys(forms["get_account_transfers"]!.fields)],
+  ["Filters", Object.keys(forms["query_transfers"]!.fields)],
+  ["Filters", numbersOf({ ...AccountFilterFlags, ...QueryFilterFlags }).map(([name]) => name)],
+  ["get_account_balances", [...balances, "timestamp"]],
+  ["Results", ["status", "timestamp"]],
   ["get_change_events", Object.keys(forms["get_change_events"]!.fields)],
   ["get_change_events", ["timestamp", "type", "ledger"]],
 ])("%s explains each of %j", (name, fields) => {
@@ -56,8 +49,8 @@ test.each([
 test.each([
   ["create_accounts", "Code", CreateAccountStatus],
   ["create_transfers", "Code", CreateTransferStatus],
-  ["account", "Value", AccountFlags],
-  ["transfer", "Value", TransferFlags],
+  ["Account", "Value", AccountFlags],
+  ["Transfer", "Value", TransferFlags],
 ])("%s explains every name with its number", (name, word, values) => {
   const explanations = explanationsIn(name);
   // Statuses that differ only in a field share a sentence.
@@ -72,10 +65,10 @@ test.each([
   expect(wrong).toEqual([]);
 });
 
-test("every operation has a page or a section, and is in the overview", () => {
-  const headings = pagesIn("docs/reference").flatMap(({ prose }) => prose.match(/(?<=^##? ).+/gm));
+test("every operation has a section, and is in the overview", () => {
+  const headings = page.match(/(?<=^## ).+/gm);
   for (const name of Object.keys(forms)) {
     expect(headings).toContain(name);
-    expect(proseOf("README#Operations")).toContain(`[\`${name}\`]`);
+    expect(proseOf("Operations")).toContain(`[\`${name}\`]`);
   }
 });
