@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { canaries } from "../simulator/canaries/all.ts";
 import { exists, pagesIn } from "./pages.ts";
 
-const { prose } = pagesIn("docs/testing/failed-seeds.md")[0]!;
+const { prose } = pagesIn("docs/testing/simulator.md")[0]!;
 
 test("every canary has a name of its own and describes its bug", () => {
   const names = canaries.map(({ name }) => name);
@@ -16,5 +16,6 @@ test("every canary has a name of its own and describes its bug", () => {
 test("the places to which a failed seed leads exist", () => {
   const paths = prose.match(/(?<=^\|.*`)[a-z]+\/[\w./-]*(?=`)/gm) ?? [];
   expect(paths.length).toBeGreaterThan(10);
-  expect(paths.filter((path) => !exists(`src/${path}`))).toEqual([]);
+  const fromRoot = (path: string) => (path.startsWith("test/") ? path : `src/${path}`);
+  expect(paths.filter((path) => !exists(fromRoot(path)))).toEqual([]);
 });
