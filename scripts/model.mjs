@@ -1,4 +1,4 @@
-// Checks the formal model of replication with Spin, and replays its runs on real replicas (docs/testing/model.md).
+// Checks the formal model of replication with Spin, and replays its runs on real replicas (docs/testing/README.md).
 // Usage: node scripts/model.mjs [OPTIONS] [NAME…]      --help lists them
 import { spawnSync } from "node:child_process";
 import {

@@ -38,7 +38,7 @@ export const cases: readonly Case[] = [
   item("exchange", messageSizeMax, 1, 500),
 ];
 
-/** Only embedded ledgers and restores use the ring as a guest, and they open no sockets. See docs/internals/io.md. */
+/** Only embedded ledgers and restores use the ring as a guest, and they open no sockets. See docs/internals/server.md. */
 export function applies({ kind }: Case, backend: string): boolean {
   return kind !== "exchange" || backend !== "uring-guest";
 }

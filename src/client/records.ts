@@ -1,6 +1,6 @@
 /**
  * The records that a client sends and receives. Names, types and numbers match tigerbeetle-node 0.17.9, so migrating
- * only takes a changed import. Sources: docs/protocol/operations.md §5 and docs/protocol/semantics.md.
+ * only takes a changed import. Sources: docs/protocol/operations.md §5 and §8 to §14.
  *
  * Integers of 64 and 128 bits are bigints; smaller ones are numbers. Timestamps are nanoseconds since the Unix epoch.
  *

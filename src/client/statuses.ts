@@ -1,6 +1,6 @@
 /**
  * The results of creating accounts and transfers. Names and numbers follow docs/protocol/operations.md §6. For details,
- * see docs/reference/create_accounts.md and docs/reference/create_transfers.md.
+ * see docs/reference/records.md.
  */
 
 /** The result of creating an account. `CreateAccountStatus[status]` gives its name. */

@@ -1,6 +1,6 @@
 /**
  * One try to reach a peer. Replicas, the client, the connector and the backup all dial through this class, so it holds
- * the rules of docs/internals/network.md:
+ * the rules of docs/internals/server.md:
  *
  *   look the name up ─▶ connect to its addresses, 250 ms apart ─┬─▶ one connects, and the others are cancelled
  *          ▲                                                    └─▶ each has failed: the owner pauses, and dials anew

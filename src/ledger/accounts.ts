@@ -1,5 +1,5 @@
 /**
- * Creates one account (docs/protocol/semantics.md §3): runs the checks in order of precedence, then writes the row.
+ * Creates one account (docs/protocol/operations.md §10): runs the checks in order of precedence, then writes the row.
  * create-batch.ts has already handled batches, chains and the timestamps of imported events.
  */
 import { u64CompareAt, u128Copy, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
@@ -84,7 +84,7 @@ export class AccountCreator {
     state.lastAccountTime.set(state.resultTime);
   }
 
-  /** For an existing id, reports the first field that differs (docs/protocol/semantics.md §3.2). */
+  /** For an existing id, reports the first field that differs (docs/protocol/operations.md §10.2). */
   private exists(words: Uint32Array, at: number, row: number): number {
     const stored = this.state.accountWords(row);
     const storedAt = this.state.accountAt(row);

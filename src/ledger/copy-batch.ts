@@ -1,5 +1,5 @@
 /**
- * Executes `copy_accounts` and `copy_transfers` (docs/protocol/copies.md): records of another ledger run through the
+ * Executes `copy_accounts` and `copy_transfers` (docs/protocol/operations.md §16): records of another ledger run through the
  * ordinary rules at their own timestamps, and so keep their flags and deadlines.
  *
  * - A sub-batch stops at its first refusal, and uses up no id. So the ledger always holds a prefix of what was sent, and

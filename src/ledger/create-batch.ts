@@ -1,6 +1,6 @@
 /**
  * Executes the create operations: sub-batches in order, events in order, chains of linked events
- * that succeed or fail together (docs/protocol/semantics.md §2.2), one result per event.
+ * that succeed or fail together (docs/protocol/operations.md §9.2), one result per event.
  *
  *     no chain ──linked──▶ open ──failure──▶ broken: all since `open` is undone
  *        ▲                  │                  │
@@ -147,7 +147,7 @@ export class CreateBatch {
     );
   }
 
-  /** Executes any sub-batch. The numbers refer to the steps in docs/protocol/semantics.md §2.2. */
+  /** Executes any sub-batch. The numbers refer to the steps in docs/protocol/operations.md §9.2. */
   private execute(request: Request, ofAccounts: boolean, firstEvent: number, events: number): void {
     if (events === 0) return;
     const words = request.words;

@@ -1,6 +1,6 @@
 /**
  * Chooses the pending transfers that a pulse expires, by (time of expiry, row), and the position of the next pulse
- * (docs/protocol/semantics.md §5.2). It merges two sources:
+ * (docs/protocol/operations.md §12.2). It merges two sources:
  *
  * - the queue, all of whose transfers are still pending;
  * - the expiry index, from the position on. It keeps the entries of resolved transfers, so each entry's status is

@@ -1,5 +1,5 @@
 /**
- * The pulse releases the amounts held by expired pending transfers (docs/protocol/semantics.md §5.2). The transfers
+ * The pulse releases the amounts held by expired pending transfers (docs/protocol/operations.md §12.2). The transfers
  * themselves do not change. Each expiry adds an event to the change feed.
  *
  * Prefetch chooses the due transfers (due-transfers.ts) and loads their rows. Commit expires them. A prefetched pulse

@@ -1,5 +1,5 @@
 /**
- * Parses and validates a query's filter (docs/protocol/semantics.md §7.1). Filters come from clients. An invalid filter
+ * Parses and validates a query's filter (docs/protocol/operations.md §14.1). Filters come from clients. An invalid filter
  * is not an error: it matches nothing.
  */
 import { u64CompareAt, u128Copy, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";

@@ -121,7 +121,7 @@ export class LedgerState {
   /** Largest timestamp of an account, and of a transfer; 0 without any. */
   readonly lastAccountTime = new Uint32Array(2);
   readonly lastTransferTime = new Uint32Array(2);
-  /** Timestamp of the event in progress (docs/protocol/semantics.md §1.2). */
+  /** Timestamp of the event in progress (docs/protocol/operations.md §8.2). */
   readonly eventTime = new Uint32Array(2);
   /** Timestamp that its result shows. */
   readonly resultTime = new Uint32Array(2);

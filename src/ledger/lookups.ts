@@ -1,6 +1,6 @@
 /**
  * lookup_accounts and lookup_transfers: the objects with the given ids, in the order of the ids;
- * unknown ids are left out (docs/protocol/semantics.md §6).
+ * unknown ids are left out (docs/protocol/operations.md §13).
  */
 import { assert } from "../core/assert.ts";
 import { subBatchCount, subBatchEvents, totalEvents } from "../protocol/body.ts";

@@ -42,7 +42,7 @@ export class Request {
 
   /**
    * Copies the timestamp of an event: event i of N has P − N + 1 + i, where P is the operation's,
-   * so that the last event gets exactly P (docs/protocol/semantics.md §1.2).
+   * so that the last event gets exactly P (docs/protocol/operations.md §8.2).
    */
   copyEventTime(event: number, target: Uint32Array): void {
     const low = this.timestamp[0]! - (this.events - 1 - event);

@@ -1,6 +1,6 @@
 /**
- * Finds the first field in which an event differs from the existing transfer with its id (docs/protocol/semantics.md
- * §4.6). A client that retries must learn whether its transfer happened. So the event is compared as it would have been
+ * Finds the first field in which an event differs from the existing transfer with its id (docs/protocol/operations.md
+ * §11.6). A client that retries must learn whether its transfer happened. So the event is compared as it would have been
  * stored: with the fields that it inherits from its pending transfer, and with its amount after balancing or AMOUNT_MAX
  * is applied.
  */

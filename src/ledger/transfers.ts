@@ -1,5 +1,5 @@
 /**
- * Creates one transfer (docs/protocol/semantics.md §4.1 and §4.2): runs the checks in order of precedence, then updates
+ * Creates one transfer (docs/protocol/operations.md §11.1 and §11.2): runs the checks in order of precedence, then updates
  * the balances and writes the row. two-phase.ts handles posts and voids, and transfer-exists.ts handles existing ids.
  * create-batch.ts has already handled batches, chains and the timestamps of imported events.
  */
@@ -213,7 +213,7 @@ export class TransferCreator {
     return 0;
   }
 
-  /** Caps `amount` by what the accounts have to balance (docs/protocol/semantics.md §4.2). */
+  /** Caps `amount` by what the accounts have to balance (docs/protocol/operations.md §11.2). */
   private balance(
     flags: number,
     debit: Uint32Array,

@@ -1,5 +1,5 @@
 /**
- * Posts and voids pending transfers (docs/protocol/semantics.md §4.4 and §4.5): runs the checks in order of precedence,
+ * Posts and voids pending transfers (docs/protocol/operations.md §11.4 and §11.5): runs the checks in order of precedence,
  * then updates the balances and the pending transfer's status, and writes the new row. transfers.ts has already run the
  * checks common to all transfers (flags, id, timestamps).
  */

@@ -91,7 +91,7 @@ export function totalEvents(
   return multiBatchElementsTotal(bytes, at, length, size);
 }
 
-/** Nanoseconds by which the operation advances the log's time (docs/protocol/semantics.md §1.1). */
+/** Nanoseconds by which the operation advances the log's time (docs/protocol/operations.md §8.1). */
 export function timestampDelta(
   operation: number,
   bytes: Uint8Array,

@@ -1,5 +1,5 @@
 /**
- * The numbers and layouts of `read_feed` (docs/protocol/feed.md). Its request and reply have the framing of books.
+ * The numbers and layouts of `read_feed` (docs/protocol/operations.md §17). Its request and reply have the framing of books.
  *
  * A *position* has one number for each of four tables that only grow. Its *check* sums up the times of the rows just
  * before it, so a ledger with other rows refuses the position.

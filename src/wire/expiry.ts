@@ -1,5 +1,5 @@
 /**
- * The *expiry step* of an op, from format level 7 (docs/protocol/books.md §9). Before the op's requests, the ledger ends
+ * The *expiry step* of an op, from format level 7 (docs/protocol/books.md §4.2). Before the op's requests, the ledger ends
  * the holds of books that are due at the step's *cutoff*. If one of them stays open, the op executes no entry.
  *
  *     cutoff ── 8,190 ns for expiries ── 1,000 ns ── the op's requests

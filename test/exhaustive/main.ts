@@ -1,6 +1,6 @@
 /**
  * `npm run exhaustive`: runs the searches with their full bounds, each in a process of its own
- * (docs/testing/exhaustive.md). It exits with 0 only if every search that it was asked for has ended as it must.
+ * (docs/testing/README.md). It exits with 0 only if every search that it was asked for has ended as it must.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";

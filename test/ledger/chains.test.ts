@@ -1,5 +1,5 @@
 // @module-tag quick
-/** Linked chains, sub-batches and what a rollback restores (docs/protocol/semantics.md §2). */
+/** Linked chains, sub-batches and what a rollback restores (docs/protocol/operations.md §9). */
 import { test } from "vitest";
 import { check } from "./script.ts";
 

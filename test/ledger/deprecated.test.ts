@@ -1,5 +1,5 @@
 // @module-tag quick
-/** The operations for older clients (docs/protocol/semantics.md §8): same state, other forms. */
+/** The operations for older clients (docs/protocol/operations.md §7): same state, other forms. */
 import { expect, test } from "vitest";
 import {
   accountCodec,

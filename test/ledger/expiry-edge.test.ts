@@ -1,5 +1,5 @@
 // @module-tag quick
-/** Expiries at the edges of time, which seeds of the simulator seldom reach (docs/protocol/semantics.md §5.1). */
+/** Expiries at the edges of time, which seeds of the simulator seldom reach (docs/protocol/operations.md §12.1). */
 import { expect, test } from "vitest";
 import { pulseExpiryMax } from "../../src/protocol/operations.ts";
 import { makeAccount, makeSettling, makeTransfer } from "../reference/make.ts";

@@ -1,5 +1,5 @@
 /**
- * Expiry at format level 2 (docs/protocol/semantics.md §5.2): the index on the storage engine, bounded pulses, the
+ * Expiry at format level 2 (docs/protocol/operations.md §12.2): the index on the storage engine, bounded pulses, the
  * raise while transfers are pending, and what a start reads.
  */
 import { expect, test } from "vitest";

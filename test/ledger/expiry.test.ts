@@ -1,5 +1,5 @@
 // @module-tag quick
-/** Expiry and the pulse (docs/protocol/semantics.md §5), imported events (§2.3, §3.1, §4.1). */
+/** Expiry and the pulse (docs/protocol/operations.md §12), imported events (§9.3, §10.1, §11.1). */
 import { describe, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import type { Transfer } from "../reference/records.ts";

@@ -1,5 +1,5 @@
 // @module-tag quick
-/** The order of the checks of create_accounts (docs/protocol/semantics.md §2.2 and §3), pair by pair. */
+/** The order of the checks of create_accounts (docs/protocol/operations.md §9.2 and §10), pair by pair. */
 import { expect, test } from "vitest";
 import { makeAccount } from "../reference/make.ts";
 import type { Account } from "../reference/records.ts";

@@ -1,7 +1,7 @@
 // @module-tag quick
 /**
  * The order of the checks of create_transfers for ordinary and pending transfers
- * (docs/protocol/semantics.md §2.2, §4.1, §4.6), pair by pair.
+ * (docs/protocol/operations.md §9.2, §11.1, §11.6), pair by pair.
  */
 import { expect, test } from "vitest";
 import { makeTransfer } from "../reference/make.ts";

@@ -1,7 +1,7 @@
 // @module-tag quick
 /**
- * The order of the checks of create_transfers for posting and voiding (docs/protocol/semantics.md §2.2,
- * §4.4, §4.6), pair by pair.
+ * The order of the checks of create_transfers for posting and voiding (docs/protocol/operations.md §9.2,
+ * §11.4, §11.6), pair by pair.
  */
 import { expect, test } from "vitest";
 import { makeSettling } from "../reference/make.ts";

@@ -97,7 +97,7 @@ export function nameOf({ status, variant }: Violation): string {
   return variant === undefined ? status : `${status} (${variant})`;
 }
 
-/** Checks that come before all others, in order (docs/protocol/semantics.md §2.2). */
+/** Checks that come before all others, in order (docs/protocol/operations.md §9.2). */
 export function batchViolations(importedFlag: number): Violation[] {
   const beyond = 1n << 63n;
   return [

@@ -1,4 +1,4 @@
-/** Queries, lookups and history over more rows than one fetch brings (docs/protocol/semantics.md §6, §7). */
+/** Queries, lookups and history over more rows than one fetch brings (docs/protocol/operations.md §13, §14). */
 import { beforeAll, describe, expect, test } from "vitest";
 import { filterSteps, sliceSteps } from "../../src/ledger/slice.ts";
 import {

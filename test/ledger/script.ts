@@ -177,7 +177,7 @@ export class Script {
     this.harness.pulseWhileDue();
   }
 
-  /** docs/protocol/semantics.md §2.4 */
+  /** docs/protocol/operations.md §9.4 */
   private checkTimestamp(
     text: string,
     event: Account | Transfer,

@@ -1,5 +1,5 @@
 // @module-tag quick
-/** Pending transfers, posting, voiding, balancing and closing (docs/protocol/semantics.md §4). */
+/** Pending transfers, posting, voiding, balancing and closing (docs/protocol/operations.md §11). */
 import { describe, expect, test } from "vitest";
 import { makeSettling, makeTransfer } from "../reference/make.ts";
 import { check } from "./script.ts";

@@ -1,5 +1,5 @@
 /**
- * The life of one ledger: calls, a step, all checks, and again. See docs/testing/fault-tests.md.
+ * The life of one ledger: calls, a step, all checks, and again. See docs/testing/README.md.
  *
  * Invariant: the seed fixes the calls and the steps. Timestamps, and how calls share ops, differ between runs.
  */

@@ -1,4 +1,4 @@
-// What `npm run model` checks: bounds and switches of the models. docs/testing/model.md explains them.
+// What `npm run model` checks: bounds and switches of the models. docs/testing/README.md explains them.
 // A comment above one or two switches states the rule that they break.
 
 const deposedPrimary = "OPS=2 VOTES=3 RESTARTS=1 DAMAGES=1 GUIDE=DEPOSED_PRIMARY";

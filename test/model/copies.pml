@@ -1,6 +1,6 @@
 /*
  * How peers refuse an old copy or a clone of a data file (docs/protocol/replication.md), for the model checker Spin.
- * docs/testing/model.md says what it leaves out, and `npm run model` checks it.
+ * docs/testing/README.md says what it leaves out, and `npm run model` checks it.
  *
  * One replica has two machines. Machine 0 has the original file. Machine 1 gets a copy of it at any moment, while the
  * original runs or not. Either may then start, crash and restart, alone or beside the other. So a move, a restored

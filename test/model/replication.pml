@@ -1,6 +1,6 @@
 /*
  * Pacioli's replication protocol for three replicas (docs/protocol/replication.md), for the model checker Spin.
- * docs/testing/model.md says what it leaves out, and `npm run model` checks it.
+ * docs/testing/README.md says what it leaves out, and `npm run model` checks it.
  *
  * A step is one event at one replica, with everything that the replica then does by itself. It prints its name, its
  * arguments and the state of all replicas. replay.ts takes the same step on real replicas and compares that state.

@@ -13,7 +13,7 @@ const fileSystems: readonly FileSystem[] = ["ext4", "xfs"];
 export const usage = `Usage: npm run power-cuts -- [OPTIONS]
 
 Cuts the power of real file systems under Pacioli, and checks that nothing acknowledged is lost. It needs Linux, root,
-FUSE and loop devices. See docs/testing/fault-tests.md.
+FUSE and loop devices. See docs/testing/README.md.
 
   --cuts=N         At least so many cuts. Default: 300.
   --aimed=N        At least so many of them during growth or a backup. Default: a third; with --only, none.

@@ -1,5 +1,5 @@
 /**
- * `copy_accounts` and `copy_transfers` for the reference ledger (docs/protocol/copies.md). Their own checks come first;
+ * `copy_accounts` and `copy_transfers` for the reference ledger (docs/protocol/operations.md §16). Their own checks come first;
  * then the ordinary rules decide, at the record's timestamp.
  */
 import type { Outcome, ReferenceLedger } from "./ledger.ts";

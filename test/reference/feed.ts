@@ -1,5 +1,5 @@
 /**
- * Judges replies to `read_feed` (docs/protocol/feed.md). Where a page ends depends on the caches. So a page is right if
+ * Judges replies to `read_feed` (docs/protocol/operations.md §17). Where a page ends depends on the caches. So a page is right if
  * it has the beginning of what follows its position, makes progress, and says truly whether more follows.
  */
 import { anyWord, knownAt } from "./books/book.ts";

@@ -1,5 +1,5 @@
 /**
- * Which transfers a pulse expires (docs/protocol/semantics.md §5.2), for the reference ledger. Until `bound` is called
+ * Which transfers a pulse expires (docs/protocol/operations.md §12.2), for the reference ledger. Until `bound` is called
  * a pulse sees only pending transfers, as at format level 1. Afterwards it also spends its budget on newer transfers that
  * were resolved, and continues where the last pulse stopped.
  */

@@ -1,4 +1,4 @@
-/** Encodes a `read_feed` request, and turns its reply into events (docs/protocol/feed.md). */
+/** Encodes a `read_feed` request, and turns its reply into events (docs/protocol/operations.md §17). */
 
 import { HistoryChanged } from "../../core/request-error.ts";
 import { u64WriteNumber } from "../../core/u128.ts";

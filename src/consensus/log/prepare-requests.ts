@@ -18,7 +18,7 @@ import type { Memory } from "../../wal/headers.ts";
 import { expiryLeadNs } from "../../wire/expiry.ts";
 import { frame, groupEntry, prepareHeader } from "../../wire/header.ts";
 
-/** How far a request moves the log's timestamp: its number of events (docs/protocol/semantics.md §1.1). */
+/** How far a request moves the log's timestamp: its number of events (docs/protocol/operations.md §8.1). */
 interface TimestampDeltas {
   timestampDelta(
     operation: number,

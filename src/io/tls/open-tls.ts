@@ -1,4 +1,4 @@
-/** Puts TLS over a server's sockets. Clients use `node:tls` directly. See docs/internals/tls.md. */
+/** Puts TLS over a server's sockets. Clients use `node:tls` directly. See docs/internals/server.md. */
 import { assert } from "../../core/assert.ts";
 import type { Credentials } from "../../wire/credentials.ts";
 import type { Io } from "../io.ts";

@@ -3,7 +3,7 @@
  * addon drives with one call per turn. Linux 5.11 and newer; best from 6.1 on.
  *
  * A `FileHandle` is a file descriptor; its owner opened it, and closes it once no operation on it is in flight. See
- * docs/internals/io.md.
+ * docs/internals/server.md.
  */
 import { assert } from "../../core/assert.ts";
 import type { ComputeIo, FileHandle, Io, IoStats, OnTurn, TimerIo } from "../io.ts";

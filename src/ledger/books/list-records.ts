@@ -325,7 +325,7 @@ export class ListRecords {
     }
   }
 
-  /** Of open holds, keeps those that `changedThrough` asks for (docs/protocol/books.md §6). */
+  /** Of open holds, keeps those that `changedThrough` asks for (docs/protocol/books.md §11.2). */
   private *keepChanged(count: number): Work<number> {
     const { rows, days, related, partRows } = this;
     const { index, loaded, room } = this.parts;

@@ -1,5 +1,5 @@
 /**
- * `read_feed`: merges accounts, transfers, expiries and records of books into one page (docs/protocol/feed.md).
+ * `read_feed`: merges accounts, transfers, expiries and records of books into one page (docs/protocol/operations.md §17).
  *
  * The next event is always the earliest among the next rows of the four tables. A position counts rows, not time, so an
  * imported row with an old timestamp is still ahead of every reader. Whatever an event refers to is earlier and was

@@ -1,5 +1,5 @@
 /**
- * Which settings of a name cover its whole branch, from format level 9 (docs/protocol/books.md §11). The stored field
+ * Which settings of a name cover its whole branch, from format level 9 (docs/protocol/books.md §9.1). The stored field
  * `branch` names them. Any other freeze or limit is about the one account, as all those from before level 9 are.
  *
  * A request may *state* that field. If it does not, the ledger infers it, so that clients which know nothing of it are bound too.

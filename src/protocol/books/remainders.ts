@@ -1,6 +1,6 @@
 /**
  * From level 9, a reversal may store a *remainder* for each entry whose amounts it changes: its target, the entry that the
- * target had reversed, and so on (docs/protocol/books.md §12).
+ * target had reversed, and so on (docs/protocol/books.md §5).
  *
  *     record:     head  content  poster  movements  zeros up to a cell  remainder…  what is left of the target's lines
  *     remainder:  remainderHead  remainderLine…  the owner's key  zeros up to a cell

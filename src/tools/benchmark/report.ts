@@ -39,7 +39,7 @@ export function complaint(report: Report): string | undefined {
     ([status, count]) => `${formatCount(count)} with status ${status}`,
   );
   return (
-    `the server refused events: ${counts.join(", ")} (see docs/reference for the ` +
+    `the server refused events: ${counts.join(", ")} (see docs/reference/records.md for the ` +
     "statuses of create_accounts and create_transfers)."
   );
 }

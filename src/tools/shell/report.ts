@@ -55,7 +55,7 @@ export function progressText(
   return `${before} ${next}${twice}\n`;
 }
 
-/** Ids that a refused transfer has used up permanently (docs/protocol/semantics.md §4.7). */
+/** Ids that a refused transfer has used up permanently (docs/protocol/operations.md §11.7). */
 export function usedUpIds(rows: readonly Row[]): string[] {
   const isUsedUp = ({ status }: Row): boolean => {
     const code = CreateTransferStatus[status as keyof typeof CreateTransferStatus];

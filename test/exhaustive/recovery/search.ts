@@ -1,5 +1,5 @@
 /**
- * Goes through every history of one journal within bounds, on the real code (docs/testing/exhaustive.md):
+ * Goes through every history of one journal within bounds, on the real code (docs/testing/README.md):
  *
  *   moves of a running process ─▶ power cut ─▶ damage ─▶ power cuts during recovery ─▶ start ─▶ judge.ts, tools.ts
  *        ▲  (member.ts, single.ts)   └────────── disk.ts ──────────┘                     │

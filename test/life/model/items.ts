@@ -1,5 +1,5 @@
 /**
- * Refunds of an order with items (docs/protocol/books.md §12). In a life, all lines of such an order are between the same
+ * Refunds of an order with items (docs/protocol/books.md §5). In a life, all lines of such an order are between the same
  * two accounts and have different memos, and a refund with a memo has one line.
  */
 import type { Line, Post } from "./calls.ts";

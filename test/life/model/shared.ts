@@ -1,5 +1,5 @@
 /**
- * What the limits of a branch make of an entry (docs/protocol/books.md §10 and §11). It adds up the accounts each time, so
+ * What the limits of a branch make of an entry (docs/protocol/books.md §10 and §9.1). It adds up the accounts each time, so
  * it has no sums that could go wrong. No life forces a hold.
  */
 import {

@@ -58,7 +58,7 @@ export interface Resolved extends Movements {
   readonly remainders?: readonly Remainder[];
 }
 
-/** What reversals have left of an entry (docs/protocol/books.md §12). */
+/** What reversals have left of an entry (docs/protocol/books.md §5). */
 export interface Remainder {
   readonly owner: Booked;
   /** By line. */

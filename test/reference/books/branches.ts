@@ -1,4 +1,4 @@
-/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7 and §9 to §11). */
+/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7, §9.3 and §10). */
 import { type Book, isUnder, movedBy, type Resolved, sum, type Totals } from "./book.ts";
 import { sumGrowsByDebit } from "./shared.ts";
 import {

@@ -153,7 +153,7 @@ export function parseSettings(json: string, chart: Chart, level: number): Settin
   return settings;
 }
 
-/** Whether the field freezes or limits the accounts below its name (docs/protocol/books.md §11). */
+/** Whether the field freezes or limits the accounts below its name (docs/protocol/books.md §9.1). */
 export const covers = (settings: Settings, field: "frozen" | "min" | "max"): boolean =>
   Boolean(settings.branch?.[field] && settings[field]);
 

@@ -1,4 +1,4 @@
-/** How refunds add up from level 9 (docs/protocol/books.md §12). The functions change nothing but the work of the room. */
+/** How refunds add up from level 9 (docs/protocol/books.md §5). The functions change nothing but the work of the room. */
 import { type Booked, outcomes, postedBy, type Remainder, type Resolved, sum } from "./book.ts";
 import type { Room } from "./room.ts";
 import { accountsOfBoth, type Refusal } from "./rules.ts";

@@ -236,7 +236,7 @@ export function sumFigure(
   return sum(shares);
 }
 
-/** The limit that the settings of a name put on its branch, or null (§11). */
+/** The limit that the settings of a name put on its branch, or null (§9.3). */
 function nameBound(book: Book, key: AccountKey, bound: "min" | "max"): bigint | null {
   const settings = book.settingsOf(nameOf(key));
   return covers(settings, bound)
@@ -260,7 +260,7 @@ function sumsOf(book: Book, resolved: Resolved): { key: AccountKey; isOfName: bo
   ];
 }
 
-/** The first limit on a sum that the entry breaks (§10 and §11). */
+/** The first limit on a sum that the entry breaks (§10 and §9.3). */
 function judgeSums(
   book: Book,
   resolved: Resolved,

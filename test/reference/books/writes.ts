@@ -74,7 +74,7 @@ export function beginOp(books: ReferenceBooks, step: ExpiryStep | null): void {
   books.skipsEntries = [...books.openHolds].some((hold) => deadlineOf(hold) <= step.cutoff);
 }
 
-/** The `branch` that the ledger gives settings which state none (docs/protocol/books.md §11). */
+/** The `branch` that the ledger gives settings which state none (docs/protocol/books.md §9.1). */
 function inferBranch(before: Settings, next: Settings): Settings["branch"] {
   const fields = (["frozen", "min", "max"] as const).filter(
     (field) =>

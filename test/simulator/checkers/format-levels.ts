@@ -1,5 +1,5 @@
 /**
- * The rules of a raise of the format level (docs/internals/replication.md), checked on disk writes and executed ops.
+ * The rules of a raise of the format level (docs/internals/format-levels.md), checked on disk writes and executed ops.
  *
  *   a primary asks members to get ready    each has run a release that allows it since that primary's last question
  *   a file gets a later version            a primary has asked for that, or a single server was told to; for level 8,

@@ -3,7 +3,7 @@
  *
  *   serve ▶ up to three faults ▶ up to 40 s ▶ names are right, and packets flow ▶ measure ▶ a false alarm ▶ …
  *
- * It checks the promise of docs/internals/network.md in simulated time:
+ * It checks the promise of docs/internals/server.md in simulated time:
  * - After the faults, all replicas hear each other within 5 s, and every client is answered within 15 s.
  * - A false alarm, such as a busy replica or a name that leads to the wrong one, replaces no healthy connection.
  */

@@ -2,7 +2,7 @@
  * Generates the clients' requests for every operation of the ledger, drawn from the seed's mix. Shared by all clients
  * of a seed, so that what one creates another uses, while it is still being replicated.
  *
- * A request is a valid body (docs/protocol/semantics.md leaves everything else to status codes); clients/mischief.ts
+ * A request is a valid body (docs/protocol/operations.md leaves everything else to status codes); clients/mischief.ts
  * generates the requests that a server must refuse.
  */
 import type { Prng } from "../../../src/core/prng.ts";

@@ -1,5 +1,5 @@
 /**
- * What can be wrong with an account, in the order in which it is checked (docs/protocol/semantics.md §3). An event
+ * What can be wrong with an account, in the order in which it is checked (docs/protocol/operations.md §10). An event
  * mostly has several mistakes that are checked one soon after the other: the first one has to decide.
  */
 import type { Prng } from "../../../src/core/prng.ts";

@@ -1,5 +1,5 @@
 /**
- * What can be wrong with a transfer, in the order in which it is checked (docs/protocol/semantics.md §4.1 and §4.4). An
+ * What can be wrong with a transfer, in the order in which it is checked (docs/protocol/operations.md §11.1 and §11.4). An
  * event mostly has several mistakes that are checked one soon after the other: the first one has to decide.
  */
 import type { Prng } from "../../../src/core/prng.ts";

@@ -231,7 +231,7 @@ function addAnchor(state: State, event: ChangeEvent, side: Side): void {
   state.hasAnchor = true;
 }
 
-/** Reverses docs/protocol/semantics.md §4.1, §4.4 and §5.2. @param hold - The transfer that the event posts or voids. */
+/** Reverses docs/protocol/operations.md §11.1, §11.4 and §12.2. @param hold - The transfer that the event posts or voids. */
 function undo(state: State, event: ChangeEvent, side: Side, hold: Transfer | undefined): void {
   const debit = side === "debit";
   const pending = debit ? "debits_pending" : "credits_pending";

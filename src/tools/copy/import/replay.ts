@@ -1,5 +1,5 @@
 /**
- * Replays the files in memory by the rules of docs/protocol/semantics.md, so that a row that the cluster would refuse is
+ * Replays the files in memory by the rules of docs/protocol/operations.md, so that a row that the cluster would refuse is
  * found before anything is written. It holds the accounts and the open holds, but no other transfers. Finding a
  * transfer id that appears twice takes repeated-ids.ts.
  */

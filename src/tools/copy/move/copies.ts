@@ -1,4 +1,4 @@
-/** The client's side of `copy_accounts` and `copy_transfers` (docs/protocol/copies.md). */
+/** The client's side of `copy_accounts` and `copy_transfers` (docs/protocol/operations.md §16). */
 import type { ExtendedClient } from "../../../client/client.ts";
 import type { Memory } from "../../../client/fields.ts";
 import { senderOf } from "../../../client/raw-requests.ts";

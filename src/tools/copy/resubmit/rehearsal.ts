@@ -3,7 +3,7 @@
  * for real would use up their ids, or move less than the row says.
  *
  * It changes nothing in the ledger. No query tells whether an id is used up or a hold is open, so it asks with
- * transfers that are certain to fail, and with a status that uses up no id (docs/protocol/semantics.md).
+ * transfers that are certain to fail, and with a status that uses up no id (docs/protocol/operations.md).
  */
 import type { ExtendedClient } from "../../../client/client.ts";
 import { id as newId } from "../../../client/id.ts";
