@@ -384,7 +384,7 @@ test.each([
   },
 );
 
-test("a file stops if it has most of the lacking entries with other accounts, but not for one fee", async () => {
+test("a file stops if it has a lacking entry with other accounts, as another bank's fee needs a source", async () => {
   const books = await newBook();
   const days = (to: string, ...amounts: number[]) =>
     pairHeader +
@@ -395,7 +395,8 @@ test("a file stops if it has most of the lacking entries with other accounts, bu
     problems: [{ line: 2 }, { line: 3 }],
   });
   expect(await load(books, days("till", 1))).toMatchObject({ problems: [{ line: 2 }] });
-  expect(await load(books, days("till", 1, 3))).toMatchObject({ booked: 2 });
+  expect(await load(books, days("till", 1, 3))).toMatchObject({ problems: [{ line: 2 }] });
+  expect(await load(books, days("till", 1, 3), { source: "till" })).toMatchObject({ booked: 2 });
 });
 
 const seven = sale("2024-03-01", "7", 5);

@@ -5,7 +5,11 @@
  * import such files month by month. `refuseSimilar` refuses those too.
  *
  * Equal vouchers of two journals have one key. So a day on which the file and the book each have something that the other
- * lacks is refused too, if they also share a voucher.
+ * lacks is refused too, if they also share a voucher. So is a file with new vouchers that has only a part of what an
+ * earlier file had on one day.
+ *
+ * Nothing in the book tells an interrupted import from a file that has grown, so it gets no exemption from these rules.
+ * If its own entries now make one apply, `bookSimilar` finishes it.
  *
  * Invariant: a voucher counts as booked only if an entry has its date, accounts and amounts. Resemblance only refuses.
  */
@@ -42,11 +46,17 @@ export interface SimilarRules {
 
 type Keyed = Pick<Standing, "key" | "date" | "toReverse">;
 
+/** The entries of one date that were recorded together, and so came from one file. */
+interface Delivery {
+  /** A voucher of this file that one of them stands for. */
+  repeated?: Voucher | undefined;
+}
+
 /** An imported entry that no voucher of the file has the key of. */
 interface Unmatched extends Facts {
   readonly key: string;
   readonly toReverse: string | undefined;
-  readonly recorded: Moment;
+  readonly delivery: Delivery;
   readonly isReversed: boolean;
   /** Within the file's dates. */
   readonly isInside: boolean;
@@ -60,19 +70,13 @@ const nearDays = 92;
 const searchDays = 366;
 /** Of equal candidates, so many are tried for a voucher. It keeps the work linear. */
 const triesMax = 50;
-/** Two journals do not share so many vouchers in a row by chance, and an interrupted import leaves more. */
-const resumedMin = 100;
+/** The entries of one request are nanoseconds apart, and those of two imports are milliseconds apart or more. */
+const togetherNs = 100_000n;
 
 const sameMoney: Fields = ["date", "accounts", "amounts"];
 const allButDate: Fields = ["accounts", "amounts", "memo", "label"];
 const allButAmounts: Fields = ["date", "accounts", "memo"];
 const allButAccounts: Fields = ["date", "figures", "memo"];
-/** What stays the same if one thing is corrected. */
-const afterOneChange: readonly Fields[] = [
-  allButAmounts,
-  allButAccounts,
-  ["accounts", "amounts", "memo"],
-];
 const afterTwoChanges: readonly Fields[] = [
   ["date", "accounts"],
   ["date", "figures"],
@@ -86,6 +90,10 @@ function shifted(day: Day, days: number): Day | undefined {
   // Beyond the ledger's calendar, the period is open.
   return result < "1500" || result > "2200" ? undefined : result;
 }
+
+const nanosecondsOf = (moment: Moment): bigint =>
+  BigInt(Date.parse(`${moment.slice(0, 19)}Z`)) * 1_000_000n +
+  BigInt(moment.slice(20, -1).padEnd(9, "0"));
 
 function textsOf({ tags = {}, lines, data }: Pick<Entry, "tags" | "lines" | "data">): string {
   // At format level 4, an import stored the memos of lines as data.
@@ -108,8 +116,6 @@ export class EarlierImports {
   private readonly claims = new Map<string, number>();
   /** The date of the last voucher that is booked. */
   private bookedThrough = "";
-  /** When the first of the file's entries was recorded. */
-  private firstRecorded: Moment | undefined;
   /** The vouchers that have the key of an entry, but other texts. */
   private readonly reworded = new Set<Voucher>();
   private readonly from: Day;
@@ -148,11 +154,10 @@ export class EarlierImports {
     const absent = this.absent.map(({ key }) => key);
     if (this.rules.bookSimilar) return absent;
     await this.refuseOtherReadings();
-    const isResumed = this.isResumed();
-    this.refuseCorrections(this.existing > 0 && !isResumed);
+    this.refuseCorrections();
     await this.refuseMovedEnds();
     await this.findLookalikes();
-    if (!isResumed) this.refuseMixedDays();
+    this.refuseMixedDays();
     if (this.rules.refuseSimilar) this.refuseBesideAbsent();
     return absent;
   }
@@ -167,11 +172,11 @@ export class EarlierImports {
       yield standingOf(this.books, entry);
   }
 
-  private addUnmatched(entry: Standing, isInside: boolean): void {
-    const { key, state, toReverse, recorded } = entry;
+  private addUnmatched(entry: Standing, isInside: boolean, delivery: Delivery = {}): void {
+    const { key, state, toReverse } = entry;
     if (!isImported(entry)) return;
     const isReversed = state === "reversed";
-    this.unmatched.add({ ...factsOf(entry), key, toReverse, recorded, isInside, isReversed });
+    this.unmatched.add({ ...factsOf(entry), key, toReverse, delivery, isInside, isReversed });
   }
 
   /** Both lists go by date, so only one day's keys are indexed at a time. */
@@ -180,7 +185,12 @@ export class EarlierImports {
     const ofDay = new Map<string, Voucher>();
     let day = "";
     let at = 0;
+    let delivery: Delivery = {};
+    let previousNs = 0n;
     for await (const entry of this.imported(this.from, shifted(this.through, 0))) {
+      const recordedNs = nanosecondsOf(entry.recorded);
+      if (entry.date !== day || recordedNs - previousNs > togetherNs) delivery = {};
+      previousNs = recordedNs;
       if (entry.date !== day) {
         day = entry.date;
         ofDay.clear();
@@ -189,15 +199,19 @@ export class EarlierImports {
         report();
       }
       const voucher = ofDay.get(entry.key);
-      if (voucher === undefined) this.addUnmatched(entry, true);
-      else this.compareTexts(voucher, entry);
+      delivery.repeated ??= voucher;
+      if (voucher !== undefined) {
+        this.compareTexts(voucher, entry);
+        continue;
+      }
+      // The second of two equal vouchers came from a file that had the first too, whenever that was booked.
+      const first = ofDay.get(entry.key.replace(/\d+$/, "1"));
+      this.addUnmatched(entry, true, first === undefined ? delivery : { repeated: first });
     }
   }
 
   private compareTexts(voucher: Voucher, entry: Entry): void {
-    const { key, state, recorded, memo = "" } = entry;
-    if (this.firstRecorded === undefined || recorded < this.firstRecorded)
-      this.firstRecorded = recorded;
+    const { key, state, memo = "" } = entry;
     this.accept(voucher, key, state);
     const written = this.maker.entryOf(voucher);
     if (memo === written.memo && textsOf(entry) === textsOf(written)) return;
@@ -365,6 +379,7 @@ export class EarlierImports {
         (old.memo === "" && this.file.hasNewMemo);
       if (!hasMemo || (old.label !== "" && old.label !== written.label)) return false;
       this.accept(voucher, old.key, old.isReversed ? "reversed" : "posted");
+      old.delivery.repeated ??= voucher;
       return true;
     };
     this.match([...sameMoney, "memo", "label"], take);
@@ -406,8 +421,7 @@ export class EarlierImports {
     }
   }
 
-  /** @param isRepeat - A file that repeats an earlier one should have all its entries. Any other may just cover its days. */
-  private refuseCorrections(isRepeat: boolean): void {
+  private refuseCorrections(): void {
     for (const old of this.unmatched) if (old.isReversed) this.unmatched.delete(old);
     const refuseIf = (
       fields: Fields,
@@ -433,63 +447,56 @@ export class EarlierImports {
         old.isInside || same.length === 3 || (isNear && same.some((field) => field !== "amounts"))
       );
     });
+    // A file that repeats an earlier one should have all its entries. Any other may just cover the same days.
+    const isRepeat = this.existing > 0;
     const mayBeSame = ({ label, word }: Facts, old: Facts): boolean =>
       (word !== "" && word === old.word) || label === old.label || label === "" || old.label === "";
     // All vouchers may have been renumbered.
     refuseIf([...sameMoney, "memo"], () => true);
     refuseIf(sameMoney, (written, old) => isRepeat || mayBeSame(written, old));
-    const tests: Fields[] = [["date", "accounts", "figures"]];
-    if (isRepeat || !this.file.isPaired) tests.push(...afterOneChange);
-    else tests.push(allButAmounts, ...(this.hasChangedAccounts() ? [allButAccounts] : []));
+    const tests: Fields[] = [["date", "accounts", "figures"], allButAmounts, allButAccounts];
+    if (isRepeat || !this.file.isPaired) tests.push(["accounts", "amounts", "memo"]);
     if (isRepeat && !this.file.isPaired) tests.push(...afterTwoChanges);
     for (const fields of tests) refuseIf(fields, mayBeSame);
+    // A correction may get a new number or reference. This comes last, so that a closer entry is named first.
+    for (const fields of [allButAmounts, allButAccounts])
+      refuseIf(fields, ({ party }, old) => party === old.party || party === "" || old.party === "");
   }
 
   /**
-   * A renamed account may change every voucher, so that the file repeats none. It then has most of the absent entries
-   * with other accounts, and a file of corrected rows has nothing else. The files of two banks for the same days share
-   * only a few, such as a fee.
+   * On such a day, a new voucher may replace the lacking entry, or a booked one may be another journal's equal sale.
+   * If all new vouchers have other dates, the lacking entry counts only if it came with a repeated one. Otherwise a
+   * late row of another file would stop every longer version of this one.
    */
-  private hasChangedAccounts(): boolean {
-    const { absent, fresh } = this;
-    if (absent.length === 0) return false;
-    const idOf = (facts: Facts): string => allButAccounts.map((field) => facts[field]).join("\n");
-    const ids = new Set(fresh.map((voucher) => idOf(this.factsOf(voucher))));
-    const { length } = absent.filter((old) => ids.has(idOf(old)));
-    return length > Math.max(1, absent.length / 2) || length >= fresh.length;
-  }
-
-  /**
-   * An interrupted import has booked the beginning of its file, and has accepted the entries that were there before it.
-   * It may have ended within one of their days.
-   */
-  private isResumed(): boolean {
-    const { size } = this.booked;
-    // The entries of one request are only nanoseconds apart.
-    const began = Date.parse(this.firstRecorded ?? "");
-    return (
-      size >= resumedMin &&
-      this.journal.vouchers.every((voucher, at) => at >= size || this.booked.has(voucher)) &&
-      this.absent.every(({ recorded }) => Date.parse(recorded) < began)
-    );
-  }
-
-  /** On such a day, a new voucher may replace the lacking entry, or a booked one may be another journal's equal sale. */
   private refuseMixedDays(): void {
     const lacking = new Map<Day, Unmatched[]>();
     for (const old of this.absent) append(lacking, old.date, old);
+    if (lacking.size === 0) return;
     const byDay = new Map<Day, Voucher[]>();
     for (const voucher of this.journal.vouchers)
       if (lacking.has(voucher.date)) append(byDay, voucher.date, voucher);
+    const hasNew = this.settled.size < this.journal.vouchers.length;
     for (const [day, vouchers] of byDay) {
       const booked = vouchers.find((each) => this.booked.has(each));
-      const added = vouchers.filter((each) => !this.settled.has(each) || this.reworded.has(each));
-      if (booked === undefined || added.length === 0) continue;
+      if (booked === undefined) continue;
       const olds = lacking.get(day)!;
       const more = olds.length > 1 ? ` (and ${olds.length - 1} more, which --json lists)` : "";
-      const lines = added.map(({ line }) => line);
-      const message = `on ${day}, the file repeats an imported entry in line ${booked.line}, lacks ${olds[0]!.key}${more}, and has something new or changed in ${linesText(lines)}; if it is a separate journal that was never imported, add --source=NAME, if it corrects that entry, run '${reverseCommand(olds[0]!)}' first, or if it continues the same journal, add --book-similar.`;
-      this.journal.problems.push({ line: lines[0]!, code: "mixed_day", message });
+      const stop = (line: number, facts: string, old: Unmatched): void => {
+        const message = `on ${day}, the file ${facts}; if it is a separate journal that was never imported, add --source=NAME, if it corrects or deletes that entry, run '${reverseCommand(old)}' first, or if it continues the same journal or an interrupted import, add --book-similar.`;
+        this.journal.problems.push({ line, code: "mixed_day", message });
+      };
+      const lines = vouchers
+        .filter((each) => !this.settled.has(each) || this.reworded.has(each))
+        .map(({ line }) => line);
+      const parted = olds.find(({ delivery }) => delivery.repeated !== undefined);
+      if (lines.length > 0) {
+        const facts = `repeats an imported entry in line ${booked.line}, lacks ${olds[0]!.key}${more}, and has something new or changed in ${linesText(lines)}`;
+        stop(lines[0]!, facts, olds[0]!);
+      } else if (hasNew && parted !== undefined) {
+        const { line } = parted.delivery.repeated!;
+        const facts = `repeats an imported entry in line ${line}, but lacks ${parted.key}${more}, although one earlier file had both`;
+        stop(line, facts, parted);
+      }
     }
   }
 
@@ -583,7 +590,7 @@ export class EarlierImports {
 }
 
 const resemblance = (old: Facts & Keyed, written: Facts): string =>
-  `it may have been imported as ${old.key} with ${differences(old, written)}; if so, ${correctionAdvice(old, "If the file is a separate journal that was never imported, add --source=NAME, or if")}`;
+  `it may have been imported as ${old.key} with ${differences(old, written)}; if so, ${correctionAdvice(old, "If the file is a separate journal that was never imported, add --source=NAME. If you repeat an interrupted import, or")}`;
 
 /** A key that a shell would interpret is left out of the command. */
 const reverseCommand = ({ key, date, toReverse = key }: Keyed): string =>

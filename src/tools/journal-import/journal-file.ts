@@ -58,6 +58,16 @@ export interface ColumnUse {
   readonly role: Role | "unused" | "unknown" | "skip";
 }
 
+const unbookedRoles = [
+  "skip",
+  "tag",
+  "reference",
+  "party",
+  "memo",
+  "line-memo",
+  "comment",
+  "title",
+];
 const none: readonly string[] = [];
 /** Without it, a large file has few different dates to read. */
 const localClock = /[ T](?:[01]?\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d+)?)?$/;
@@ -73,8 +83,8 @@ export class JournalFile {
   readonly tagNames: readonly string[];
   /** Release 0.2.0 would have imported the file without its memos. */
   readonly hasNewMemo: boolean;
-  /** The columns that are not read, except those that may hold anything, such as a running balance. */
-  readonly leftOut: readonly Column<Role>[];
+  /** The columns that are not read or only stored as text, except those that may hold anything, such as a balance. */
+  readonly unbooked: readonly Column<Role>[];
   private readonly tagColumns: readonly Column<Role>[];
   private readonly spares: SpareColumns;
 
@@ -105,9 +115,9 @@ export class JournalFile {
       column.role === "tag" ? labelOf(column) : column.role!,
     );
     this.hasNewMemo = isPaired && this.by.memo !== undefined && !isClassicMemo(this.by.memo);
-    this.leftOut = columns.filter(
+    this.unbooked = columns.filter(
       ({ role = "skip", name }) =>
-        role === "skip" && !harmlessValues(name, this.by.key !== undefined)?.test(""),
+        unbookedRoles.includes(role) && !harmlessValues(name, this.by.key !== undefined)?.test(""),
     );
     this.spares = new SpareColumns(file, isPaired);
   }

@@ -21,6 +21,7 @@ export interface Facts {
   readonly number: string;
   /** What stands in the place of a number, such as "ACH". It may group the rows of several parties. */
   readonly word: string;
+  readonly party: string;
 }
 
 function sideOf(
@@ -51,7 +52,7 @@ export function factsOf({ date, memo = "", tags = {}, lines }: ImportedEntry): F
   const figures = sides
     .flat()
     .map(({ amount }) => figureOf(amount).replace(/\.0*$|(\.\d*?)0+$/, "$1"));
-  const { voucher = "" } = tags;
+  const { voucher = "", party = "" } = tags;
   const label = labelOf(tags);
   return {
     date,
@@ -62,6 +63,7 @@ export function factsOf({ date, memo = "", tags = {}, lines }: ImportedEntry): F
     label,
     number: isNumber(voucher) ? label : "",
     word: isNumber(voucher) ? "" : voucher,
+    party,
   };
 }
 

@@ -71,7 +71,7 @@ export class RowAmounts {
     const { unit } = column;
     const amount = this.amounts.read(text, currency || unit);
     if (unit !== "" && currency !== "") this.amounts.codeOf(unit, currency);
-    this.doubts.note(row, column, amount);
+    this.doubts.note(row, column, text, amount);
     if (stray === undefined || ifReadable(() => this.amounts.codeOf(stray.unit, amount.code)))
       return amount;
     throw new CellError(
