@@ -1,13 +1,18 @@
 /** Refunds add up: a bounce gives its amount back to the original, and a line that names an item cannot exceed it. */
+import { readFileSync, writeFileSync } from "node:fs";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type Entry, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { UserError } from "../../src/core/user-error.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { bookLimits } from "../../src/protocol/books/format.ts";
 import { exportAny } from "../../src/tools/copy/export/export-any.ts";
+import { checkBooks } from "../../src/tools/copy/import/book-steps.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
+import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
 import { closeAll, emptyLedger, newPath } from "../export/ledgers.ts";
 import { type Library, lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { openAt } from "../restore/old-ledgers.ts";
@@ -245,6 +250,8 @@ async function raised() {
     order: furniture,
     "chair-1": refund(80, "Chair"),
     "chair-2": refund(80, "Chair"),
+    hold: { ...furniture, hold: {} },
+    "two-chairs": { settles: "hold", action: "capture-part", lines: [sell(160, "Chair")] },
     room: furniture,
     table: of("room", 150, "Table"),
   });
@@ -344,6 +351,79 @@ test.each([
     state,
     sum,
   ]);
+});
+
+const onHold = (action: NewEntry["action"], amount: number, memo: string) => ({
+  settles: "hold",
+  action,
+  lines: [sell(amount, memo)],
+});
+
+/** In each, the entry "last" fits its item only because of the entry "wrong". */
+const dependents: [string, Record<string, NewEntry>, NewEntry][] = [
+  [
+    "refund",
+    { order: furniture, chair: refund(80, "Chair"), wrong: { reverses: "chair" } },
+    refund(80, "Chair"),
+  ],
+  [
+    "part",
+    { hold: { ...furniture, hold: {} }, wrong: onHold("increase", 80, "Chair") },
+    onHold("capture-part", 160, "Chair"),
+  ],
+];
+
+test.each(dependents)(
+  "an undo drops a guarded %s that would exceed its item",
+  async (_, before, last) => {
+    const { ledger, books } = await openShop(fresh());
+    await postAll(books, before);
+    const { version } = await books.balance("wallets:ada", "USD");
+    await books.post("last", {
+      ...last,
+      expect: [{ account: "wallets:ada", currency: "USD", version }],
+    });
+    const undone = await undo(ledger, "book,key\nmain,wrong\n");
+    expect(await shown(undone.books, "last")).toBe("undone");
+  },
+);
+
+/** Resubmits the entries of one ledger that have these keys to another. Returns the reasons of a refusal. */
+async function resubmit(from: Ledger, to: Ledger, keys: readonly string[]): Promise<string[]> {
+  const path = newPath("jsonl");
+  await exportAny(from, { what: "books", format: "jsonl", path });
+  const lines = readFileSync(path, "utf8").trimEnd().split("\n");
+  const stays = (one: string) => "summary" in JSON.parse(one) || keys.includes(JSON.parse(one).key);
+  writeFileSync(path, lines.filter(stays).join("\n"));
+  const reasons: string[] = [];
+  await resubmitBooks(senderOf(to)!, await checkBooks(path, true), (text) =>
+    reasons.push(text),
+  ).catch((error: unknown) => expect(error).toBeInstanceOf(UserError));
+  return reasons;
+}
+
+test.each(dependents)(
+  "resubmit refuses a %s that would exceed its item",
+  async (_, before, last) => {
+    const [from, to] = [await openShop(), await openShop()];
+    await postAll(from.books, { ...before, last });
+    const keys = [...Object.keys(before).filter((key) => key !== "wrong"), "last"];
+    expect(await resubmit(from.ledger, to.ledger, keys)).toEqual([
+      expect.stringContaining('for "Chair"'),
+    ]);
+    expect(await to.books.entry("last")).toBeUndefined();
+  },
+);
+
+test("an old refund that is resubmitted after a new one keeps to its item, and can be copied again", async () => {
+  const { ledger: from } = await raised();
+  const { ledger, books } = await openShop();
+  await postAll(books, { order: furniture, table: refund(10, "Table") });
+  expect(await resubmit(from, ledger, ["chair-1", "chair-2"])).toEqual([
+    expect.stringContaining('for "Chair"'),
+  ]);
+  for (const each of [books, await openBooks(await copyOf(ledger))])
+    expect(await shown(each, "order")).toBe("partly_reversed, Chair 0, Table 190");
 });
 
 test("the library of the last release is bound too, and shows the same amounts", async () => {

@@ -122,13 +122,13 @@ export class Items {
     }
   }
 
-  /** Counts lines up to the first that exceeds its pair, or with `bindsItems` its item. */
-  take(lines: readonly ItemLine[], bindsItems: boolean): Excess | null {
+  /** Counts lines up to the first that exceeds its pair or its item. */
+  take(lines: readonly ItemLine[]): Excess | null {
     for (const [line, one] of lines.entries()) {
       const { amount, memo } = one;
       const pair = this.pairs.get(one.pair);
       if (pair === undefined) return { line, amount, left: zero };
-      const item = (bindsItems && memo !== "" && pair.items.get(memo)) || pair;
+      const item = (memo !== "" && pair.items.get(memo)) || pair;
       const left = pair.amount.minus(pair.taken).atMost(item.amount.minus(item.taken).orZero);
       if (amount.exceeds(left)) return { line, amount, left };
       this.count([one]);

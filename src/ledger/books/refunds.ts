@@ -12,6 +12,7 @@
  * - What is left of a pair is never below zero or above its amount, in any entry. So net refunds never exceed the original.
  * - Once an entry has remainders, in its record or as their owner, all later reversals of it net. So its newest remainder
  *   is its present state, and what a bounce has given back cannot be taken again unnoticed.
+ * - No reversal that nets exceeds an item, not even a copy. So it passes again in a faithful copy of its book.
  * - A bounce that does not net has given nothing back. So its own reversals change no entry above the refund.
  */
 import { assert } from "../../core/assert.ts";
@@ -46,6 +47,10 @@ import { Units } from "./units.ts";
 
 const head = recordLayout.word;
 
+/** The rules of level 9 may not have judged its original. */
+const isOldCopy = (entry: EntryView): boolean =>
+  entry.has(EntryFlag.copied) && (entry.marks & Mark.nets) === 0;
+
 /** An entry that the reversal changes. */
 export interface Owner {
   readonly row: number;
@@ -73,7 +78,7 @@ export class Refunds {
   *openTarget(record: LoadedRecords, isFollowed: boolean): Work<Owner | null> {
     const { entry, link } = this.draft;
     const { target } = link;
-    const isNew = !entry.has(EntryFlag.copied) || (entry.marks & Mark.nets) !== 0;
+    const isNew = !isOldCopy(entry);
     const nets =
       (isNew && target.has(EntryFlag.reverses)) ||
       (isNew && mayHaveItems(target) && new Items(itemLinesOf(target)).areSeveral) ||
@@ -91,8 +96,6 @@ export class Refunds {
     const { entry, link, moves } = draft;
     const { loaded } = this.parts;
     const own = itemLinesOf(entry, moves);
-    // A copy has happened already.
-    const bindsItems = !entry.has(EntryFlag.copied);
     let changes = own;
     let linesLeft: number = bookLimits.changedLines;
     let passesOn = true;
@@ -105,7 +108,7 @@ export class Refunds {
       const takes = depth % 2 === 0;
       const taken = turned(changes).filter(({ amount }) => takes && !amount.isNegative);
       items.count(turned(changes).filter(({ amount }) => !takes || amount.isNegative));
-      const excess = items.take(taken, bindsItems);
+      const excess = items.take(taken);
       if (excess !== null) {
         const { back } = taken[excess.line]!;
         const line = depth === 0 ? excess.line : own.findIndex(({ pair }) => pair === back);
@@ -179,7 +182,7 @@ export class Refunds {
     const { draft, view } = this;
     const { entry, link } = draft;
     const { action, lineMemosAt } = entry.extensions;
-    if (entry.has(EntryFlag.copied) || action === Action.increase) return true;
+    if (isOldCopy(entry) || action === Action.increase) return true;
     if (lineMemosAt === absent || !mayHaveItems(link.target)) return true;
     const items = new Items(itemLinesOf(link.target));
     if (!items.areSeveral) return true;
@@ -188,7 +191,7 @@ export class Refunds {
       if (view.extensions.action === Action.increase) items.raise(itemLinesOf(view));
       else items.count(itemLinesOf(view));
     }
-    const excess = items.take(itemLinesOf(entry), true);
+    const excess = items.take(itemLinesOf(entry));
     if (excess !== null) this.refuse(excess, entry.moves.debit(excess.line));
     return excess === null;
   }

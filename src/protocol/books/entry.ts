@@ -331,8 +331,8 @@ export class EntryView {
   private marksFit(): boolean {
     const { marks, extensions, moves } = this;
     if ((marks & ~markBits) !== 0) return false;
-    if ((marks & Mark.nets) !== 0 && !(this.has(EntryFlag.copied) && this.has(EntryFlag.reverses)))
-      return false;
+    const takes = this.has(EntryFlag.reverses) || extensions.isPart;
+    if ((marks & Mark.nets) !== 0 && !(this.has(EntryFlag.copied) && takes)) return false;
     const marksGuards = this.branches > 0 || this.marksSides;
     if ((marks & Mark.unguarded) !== 0 && (!this.has(EntryFlag.copied) || marksGuards))
       return false;

@@ -15,7 +15,10 @@ export const Mark = {
   unguarded: 256,
   /** From level 7, with `onBranches`: a line's branch counts on the side that the extension `sides` gives that line. */
   onSides: 512,
-  /** From level 9, only for the copy of a reversal: its original had remainders (remainders.ts), and so it gets them. */
+  /**
+   * From level 9, only for the copy of a reversal or of a part. The reversal gets remainders (remainders.ts), as its original
+   * had. The part cannot exceed an item of its hold.
+   */
   nets: 1024,
 } as const;
 

@@ -178,7 +178,7 @@ export class Book {
       return { status: "exceeds_original" };
     const sale = post.reverses === undefined ? undefined : saleOf(post, plan, above);
     const countsItems = sale !== undefined && (above.length > 0 || netsItems(post, target!));
-    if (countsItems && !post.copied && exceedsItem(sale.order, sale.refund, sale.amount))
+    if (countsItems && exceedsItem(sale.order, sale.refund, sale.amount))
       return { status: "exceeds_original", byRule: "item" };
     const nets = above.length > 0 || countsItems;
     const released = post.settles === undefined ? [] : linesLeft(target!);

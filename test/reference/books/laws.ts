@@ -126,7 +126,8 @@ function requireNetRefunds(reversal: Booked, count: Count): void {
   const { lines, followers } = original;
   const memos = lineMemosOf(original.entry);
   // Reversals from before level 9 and their copies may exceed an item, and so may whatever reverses such a bounce.
-  const isNew = ({ level, entry }: Booked) => level >= 9 && !entry.copied;
+  const isNew = ({ level, entry, remainders }: Booked) =>
+    level >= 9 && (!entry.copied || remainders !== undefined);
   const bindsItems = chain.length % 2 === 0 && [reversal, ...chain.slice(2)].every(isNew);
   for (const [at, line] of lines.entries()) {
     const back = { ...line, debit: line.credit, credit: line.debit };

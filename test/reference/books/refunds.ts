@@ -71,10 +71,10 @@ class Tally {
   }
 
   /** Counts the line, or returns the figures of its refusal. */
-  take(line: Named, bindsItems: boolean): { figures: bigint[]; isOfItem: boolean } | null {
+  take(line: Named): { figures: bigint[]; isOfItem: boolean } | null {
     const leftOf = (key: string) => this.has.of(key) - this.taken.of(key);
     const ofPair = leftOf(pairOf(line));
-    const isBound = bindsItems && line.memo !== "" && this.has.has(itemOf(line));
+    const isBound = line.memo !== "" && this.has.has(itemOf(line));
     const ofItem = isBound ? leftOf(itemOf(line)) : ofPair;
     const most = ofItem < 0n ? 0n : least(ofItem, ofPair);
     if (!this.has.has(pairOf(line)) || line.amount > most)
@@ -206,7 +206,7 @@ export function reverseNet(entry: Entry, target: Booked, room: Room): Resolved |
     const isJudged = ({ amount }: Line) => depth % 2 === 0 && amount >= 0n;
     for (const line of changes) if (!isJudged(line)) tally.count(turned(line));
     for (const [at, line] of changes.entries()) {
-      const fault = isJudged(line) ? tally.take(turned(line), !entry.copied) : null;
+      const fault = isJudged(line) ? tally.take(turned(line)) : null;
       if (fault === null) continue;
       const about = { account: line.debit, line: depth === 0 ? at : -1, figures: fault.figures };
       return { status: "exceeds_original", about, isOfItem: fault.isOfItem };
@@ -234,7 +234,8 @@ export function reverseNet(entry: Entry, target: Booked, room: Room): Resolved |
 /** For an entry that its link allows otherwise: the refusal of a part that exceeds an item of its hold. */
 export function partFault(part: Resolved, room: Room): Refusal | null {
   const { entry, target, outcome } = part;
-  if (outcome !== "adjusted" || entry.action === "increase" || entry.copied) return null;
+  if (outcome !== "adjusted" || entry.action === "increase") return null;
+  if (entry.copied && !entry.nets) return null;
   if (!entry.free.some(({ kind }) => kind === 128) || !hasItems(target!)) return null;
   const tally = new Tally(target!);
   for (const earlier of target!.parts) {
@@ -249,7 +250,7 @@ export function partFault(part: Resolved, room: Room): Refusal | null {
     }
   }
   for (const [line, one] of namedLines(part).entries()) {
-    const fault = tally.take(one, true);
+    const fault = tally.take(one);
     if (fault === null) continue;
     const about = { account: one.debit, line, figures: fault.figures };
     return { status: "exceeds_hold", about, isOfItem: true };

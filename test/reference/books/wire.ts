@@ -624,7 +624,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand(!entry.unguarded || (entry.copied && guards === 0 && !marksSides(entry)));
     demand(expectations.every(({ flags }) => [0, 1, 2, 5, 6].includes(flags >>> 4)));
     demand(entry.onBranches || !entry.onSides);
-    demand(!entry.nets || (entry.copied && entry.reverses));
+    demand(!entry.nets || (entry.copied && (entry.reverses || isPart(entry))));
     demand(guards + lineBranchesOf(entry).filter(Boolean).length <= 48);
     return entry;
   });

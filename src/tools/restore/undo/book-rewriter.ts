@@ -19,6 +19,7 @@ import { BackupError } from "../../../backup/backup-error.ts";
 import { readU64 } from "../../../backup/prepares.ts";
 import { readSettings } from "../../../books/transport/channel.ts";
 import { assert } from "../../../core/assert.ts";
+import { levelOfItems } from "../../../core/format-level.ts";
 import { recordConstants } from "../../../ledger/record-constants.ts";
 import { type EntryView, entryDateWord, entryKeyWord } from "../../../protocol/books/entry.ts";
 import {
@@ -46,6 +47,7 @@ import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
 import { remaindersShift } from "../../../protocol/books/remainders.ts";
 import { writeUndone } from "../../../protocol/books/undone.ts";
 import { allocateWords, textAt, type Words, WordWriter } from "../../../protocol/books/words.ts";
+import { prepareLevel } from "../../../wire/upgrade.ts";
 import { consultedBy } from "./consulted.ts";
 import { EntryJudge } from "./entry-judge.ts";
 import type { Findings } from "./findings.ts";
@@ -70,7 +72,10 @@ export const keyOf = (prepare: Words, { at }: Item): string =>
 export const settingsNameOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, at + itemHeadWords + changeHead.words);
 
-/** @param stored - The record of the entry in the item at words[at]. It differs only in worked-out amounts. */
+/**
+ * @param words - A prepare.
+ * @param stored - The record of the entry in the item at words[at]. It differs only in worked-out amounts.
+ */
 function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number): void {
   if (consultedBy(stored).length === 0) return;
   const first = entryAt(words, at);
@@ -78,7 +83,9 @@ function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number
   words.set(stored.memory.words.subarray(stored.at + 1, stored.expectationsAt), first + 1);
   words[first]! |= EntryFlag.copied;
   const detail = stored.memory.words[stored.at - recordHeadWords + recordLayout.word.detail]!;
-  if (detail >>> remaindersShift > 0) words[first]! |= Mark.nets;
+  const isNewPart = stored.extensions.isPart && !stored.has(EntryFlag.copied);
+  const fitsItems = isNewPart && prepareLevel(words, 0) >= levelOfItems.number;
+  if (detail >>> remaindersShift > 0 || fitsItems) words[first]! |= Mark.nets;
   // A lock may have moved a release to a later day, and moves no copy.
   if (stored.date !== 0) words[first + entryDateWord] = day;
 }
