@@ -37,6 +37,12 @@ const refund = (amount: number, memo?: string) => ({
   lines: [back(amount, memo)],
 });
 
+const onHold = (action: NewEntry["action"], amount: number, memo: string) => ({
+  settles: "hold",
+  action,
+  lines: [sell(amount, memo)],
+});
+
 async function postAll(books: Books, entries: Record<string, NewEntry>): Promise<void> {
   for (const [key, entry] of Object.entries(entries)) await books.post(key, entry);
 }
@@ -154,6 +160,72 @@ test("a part of a hold cannot exceed its item, with what increases have added", 
   });
   expect(await codeOf(books.post("more", part("capture-part", 8, "Chair")))).toBe("exceeds_hold");
   await books.post("more", part("capture-part", 7, "Chair"));
+});
+
+test.each([0, 2])(
+  "a capture without lines has the items of a hold that was extended %i times",
+  async (count) => {
+    const { ledger, books } = await openShop();
+    await books.post("0", { ...furniture, hold: {} });
+    for (let at = 0; at < count; at += 1)
+      await books.post(`${at + 1}`, { settles: `${at}`, hold: {} });
+    const tooMuch = {
+      settles: `${count}`,
+      action: "capture-part",
+      lines: [sell(81, "Chair")],
+    } as const;
+    expect(await codeOf(books.post("part", tooMuch))).toBe("exceeds_hold");
+    await postAll(books, {
+      order: { settles: `${count}` },
+      table: refund(50, "Table"),
+      chair: refund(80, "Chair"),
+    });
+    await expect(books.post("twice", refund(80, "Chair"))).rejects.toThrow('for "Chair"');
+    await postAll(books, { bounce: { reverses: "chair" }, again: refund(80, "Chair") });
+    for (const each of [books, await openBooks(await copyOf(ledger))]) {
+      expect(await codeOf(each.post("twice", { reverses: "bounce" }))).toBe("exceeds_original");
+      expect(await shown(each, "order")).toBe("partly_reversed, 0, 150");
+      expect(await shown(each, "bounce")).toBe("posted, 0");
+    }
+  },
+);
+
+test.each<[string, Record<string, NewEntry>, (memo?: string) => NewEntry, string]>([
+  [
+    "a reversal without lines",
+    { order: furniture, all: { reverses: "order" } },
+    (memo) => ({ reverses: "all", lines: [sell(80, memo)] }),
+    "exceeds_original",
+  ],
+  [
+    "a capture after a part",
+    {
+      hold: { ...furniture, hold: {} },
+      part: onHold("release-part", 9, "Table"),
+      order: { settles: "hold" },
+    },
+    (memo) => refund(80, memo),
+    "exceeds_original",
+  ],
+  [
+    "a hold that was extended after a part",
+    {
+      hold: { ...furniture, hold: {} },
+      part: onHold("increase", 9, "Table"),
+      next: { settles: "hold", hold: {} },
+    },
+    (memo) => ({ settles: "next", action: "capture-part", lines: [sell(80, memo)] }),
+    "exceeds_hold",
+  ],
+])("no line can name an item of %s", async (_, before, entryOf, code) => {
+  const { books } = await openShop();
+  await postAll(books, before);
+  await expect(books.post("named", entryOf("Chair"))).rejects.toMatchObject({
+    code,
+    line: 0,
+    message: expect.stringContaining(`of "Chair" is not known; drop the line's memo`),
+  });
+  await postAll(books, { bare: entryOf(), other: entryOf("Goodwill") });
 });
 
 test("a list may change each entry once", async () => {
@@ -351,12 +423,6 @@ test.each([
     state,
     sum,
   ]);
-});
-
-const onHold = (action: NewEntry["action"], amount: number, memo: string) => ({
-  settles: "hold",
-  action,
-  lines: [sell(amount, memo)],
 });
 
 /** In each, the entry "last" fits its item only because of the entry "wrong". */

@@ -2,7 +2,7 @@
 import { checkReply } from "../../protocol/books/content.ts";
 import { finalLines, leftBy, nettingEntries, readEntry } from "../../protocol/books/decode.ts";
 import { ItemKind } from "../../protocol/books/format.ts";
-import { limitByChain } from "../../protocol/books/reversible.ts";
+import { limitByChain, withHeldItems } from "../../protocol/books/reversible.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Entry } from "../../protocol/books/values.ts";
 import { momentOf } from "../calendar.ts";
@@ -104,7 +104,7 @@ export async function completeEntries(
   const bounces = entries.filter((entry) => chainOf(entry).length > 1);
   const above = new Map<string, Entry>();
   for await (const entry of entriesOf(channel, [...new Set(bounces.flatMap(chainOf))], knownAt))
-    above.set(entry.key, entry);
+    above.set(entry.key, await withHeldItems(entry, (key) => findEntry(channel, key, knownAt)));
   for (const bounce of bounces) {
     const chain = chainOf(bounce).map((key) => above.get(key)!);
     limitByChain(bounce.reversible!, chain, channel.chart!);

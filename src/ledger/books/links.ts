@@ -129,7 +129,8 @@ export class Links {
     this.writeAccounts();
     const status = this.changeLeft(entry.extensions.action);
     if (status !== BookStatus.ok) return status;
-    if (this.parts.netsRefunds && !(yield* this.refunds.partFits())) return BookStatus.exceedsHold;
+    if (this.parts.netsRefunds && !(yield* this.refunds.partFits(this.record)))
+      return BookStatus.exceedsHold;
     this.copyOwnLines();
     yield* this.finish();
     return BookStatus.ok;
@@ -185,6 +186,8 @@ export class Links {
     if (searches && !hasLines && last.length > 0 && !(yield* this.refunds.takesAll()))
       return BookStatus.exceedsOriginal;
     if (owner !== null) status = yield* this.refunds.take(owner);
+    if (status === BookStatus.ok && netsRefunds && !(yield* this.refunds.reversalFits(this.record)))
+      return BookStatus.exceedsOriginal;
     const partly = left.subarray(0, link.leftWords).some((word) => word !== 0);
     link.outcome = partly ? Outcome.partlyReversed : Outcome.reversed;
     return status;

@@ -39,13 +39,16 @@ import {
 import { textAt } from "../../protocol/books/words.ts";
 import { none, type Work } from "./disk.ts";
 import type { Draft } from "./draft.ts";
-import { type Excess, Items, itemLinesOf, mayHaveItems, turned } from "./items.ts";
+import { type Inherited, ItemOrigins, mayInherit } from "./item-origins.ts";
+import { type Excess, type ItemLine, Items, itemLinesOf, mayHaveItems, turned } from "./items.ts";
 import { Chain } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
 import { cellsFor, type LoadedRecords } from "./records.ts";
 import { Units } from "./units.ts";
 
 const head = recordLayout.word;
+/** In a refusal, minus one is left of a lost item. Any true amount would mislead. */
+const lostItem = Units.at(new Uint32Array(4).fill(0xffff_ffff), 0);
 
 /** The rules of level 9 may not have judged its original. */
 const isOldCopy = (entry: EntryView): boolean =>
@@ -68,24 +71,29 @@ export interface Owner {
 
 export class Refunds {
   private readonly view = new EntryView();
+  private readonly origins: ItemOrigins;
 
   constructor(
     private readonly parts: BookParts,
     private readonly draft: Draft,
-  ) {}
+  ) {
+    this.origins = new ItemOrigins(parts);
+  }
 
   /** The draft's target, or null if the reversal does not net. It then sets `link.left` to what is left before it. */
   *openTarget(record: LoadedRecords, isFollowed: boolean): Work<Owner | null> {
     const { entry, link } = this.draft;
     const { target } = link;
     const isNew = !isOldCopy(entry);
+    const mayBeSeveral = mayHaveItems(target) || mayInherit(target);
+    const lines = mayBeSeveral ? yield* this.linesOf(record, target) : undefined;
     const nets =
       (isNew && target.has(EntryFlag.reverses)) ||
-      (isNew && mayHaveItems(target) && new Items(itemLinesOf(target)).areSeveral) ||
+      (isNew && lines !== undefined && new Items(lines).areSeveral) ||
       (isFollowed && (yield* this.parts.index.inChain(Chain.remainders, link.row, 1)) !== none) ||
       record.word(head.detail) >>> remaindersShift > 0;
     if (!nets) return null;
-    const owner = yield* this.open(link.row, record, target);
+    const owner = yield* this.open(link.row, record, target, lines);
     this.setLeft(owner.items.left().amounts);
     return owner;
   }
@@ -177,14 +185,34 @@ export class Refunds {
     return true;
   }
 
+  /** Whether no line of a reversal names a lost item (item-origins.ts). Otherwise it has noted the refusal. */
+  *reversalFits(record: LoadedRecords): Work<boolean> {
+    const { entry, link } = this.draft;
+    if (entry.extensions.lineMemosAt === absent || !mayInherit(link.target)) return true;
+    return !this.refusesLost(yield* this.origins.find(record, link.target));
+  }
+
+  private refusesLost({ isLost }: Inherited): boolean {
+    const { entry } = this.draft;
+    if (entry.has(EntryFlag.copied)) return false;
+    const own = itemLinesOf(entry);
+    const line = own.findIndex(({ memo }) => isLost(memo));
+    if (line >= 0)
+      this.refuse({ line, amount: own[line]!.amount, left: lostItem }, entry.moves.debit(line));
+    return line >= 0;
+  }
+
   /** Whether a part takes no more of an item than the hold has left of it. Otherwise it has noted the refusal. */
-  *partFits(): Work<boolean> {
+  *partFits(record: LoadedRecords): Work<boolean> {
     const { draft, view } = this;
     const { entry, link } = draft;
     const { action, lineMemosAt } = entry.extensions;
     if (isOldCopy(entry) || action === Action.increase) return true;
-    if (lineMemosAt === absent || !mayHaveItems(link.target)) return true;
-    const items = new Items(itemLinesOf(link.target));
+    if (lineMemosAt === absent) return true;
+    if (!mayHaveItems(link.target) && !mayInherit(link.target)) return true;
+    const inherited = yield* this.origins.find(record, link.target);
+    if (this.refusesLost(inherited)) return false;
+    const items = new Items(inherited.lines);
     if (!items.areSeveral) return true;
     for (let sequence = 1; sequence < link.sequence; sequence += 1) {
       yield* this.load(yield* this.parts.index.inChain(Chain.parts, link.row, sequence));
@@ -204,21 +232,33 @@ export class Refunds {
     room.spend(cellsFor(loaded.word(head.words)));
   }
 
+  /** With the memos that it inherits, which a reversal never does. It may replace `parts.loaded`. */
+  private *linesOf(record: LoadedRecords, entry: EntryView): Work<readonly ItemLine[]> {
+    if (entry.has(EntryFlag.reverses)) return itemLinesOf(entry);
+    return (yield* this.origins.find(record, entry)).lines;
+  }
+
   /** Finds the present state of a loaded entry. */
-  private *open(row: number, record: LoadedRecords, entry: EntryView): Work<Owner> {
+  private *open(
+    row: number,
+    record: LoadedRecords,
+    entry: EntryView,
+    lines?: readonly ItemLine[],
+  ): Work<Owner> {
     const { index, loaded, room } = this.parts;
     const { words } = loaded.memory;
-    const items = new Items(itemLinesOf(entry));
     const owner: Owner = {
       row,
       key: textAt(entry.memory, entry.keyAt),
       target: entry.has(EntryFlag.reverses) ? record.row(head.target) : none,
       nets: record.word(head.detail) >>> remaindersShift > 0,
-      items,
+      // This comes last, because it may replace the record.
+      items: new Items(lines ?? (yield* this.linesOf(record, entry))),
       count: 0,
       isReversed: false,
       hasBounced: false,
     };
+    const { items } = owner;
     const newest = yield* index.endOfChain(Chain.remainders, row);
     if (newest.row === none) {
       yield* this.countFollowers(owner);

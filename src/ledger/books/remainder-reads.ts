@@ -8,6 +8,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { EntryView } from "../../protocol/books/entry.ts";
+import { absent } from "../../protocol/books/extensions.ts";
 import {
   EntryFlag,
   leftMark,
@@ -71,7 +72,8 @@ export class RemainderReads {
     } else if (remainder.word(remainderHead.hasBounced) !== 0) {
       if (outcome === Outcome.none && this.isNewest) return;
       assert(entry.openRecord(reply.memory, recordAt), "a stored entry was checked");
-      words[entry.extensions.lineMemosAt] = noText;
+      // A capture may have items without having memos.
+      if (entry.extensions.lineMemosAt !== absent) words[entry.extensions.lineMemosAt] = noText;
     }
   }
 

@@ -269,6 +269,10 @@ function recordedAt(memory: Words, at: number): Recorded {
 export const finalLines = new WeakSet<readonly Line[]>();
 /** The reversals that have remainders (remainders.ts), with the keys of the entries that they have changed. */
 export const nettingEntries = new WeakMap<Entry, readonly string[]>();
+/** The entries that have settled a hold without lines of their own, and have several. They may have its items. */
+export const settlingAll = new WeakSet<Entry>();
+/** The lines in `reversible` of which only the sum between their accounts is sure. */
+export const unsureLines = new WeakSet<Line>();
 
 /** Reads an entry's record and its followers. */
 export function readEntry(reader: WordReader, chart: Currencies): Entry {
@@ -287,6 +291,8 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
     );
     nettingEntries.set(entry, keys);
   }
+  if (view.has(EntryFlag.settles) && !view.has(EntryFlag.hasLines) && view.moves.lines > 1)
+    settlingAll.add(entry);
   for (let outcome = reader.word(leftMark); outcome !== 0; outcome = reader.word(leftMark)) {
     if (outcome === leftMark) {
       const { lines, remaining, reversible } = entry;
@@ -315,7 +321,9 @@ function readLeft(reader: WordReader, lines: readonly Line[], chart: Currencies)
   for (const [index, line] of lines.entries()) {
     const currency = chart.numbered(moves.currency(moves.debit(index)));
     line.amount = moneyText(leftAt(reader.memory.words, at + 4 * index), currency);
-    if ((reader.memory.words[at + 4 * index + 3]! & unknownItem) !== 0) delete line.memo;
+    if ((reader.memory.words[at + 4 * index + 3]! & unknownItem) === 0) continue;
+    delete line.memo;
+    unsureLines.add(line);
   }
 }
 

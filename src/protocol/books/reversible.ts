@@ -4,6 +4,8 @@
  *
  * Invariant: a line is never lowered for an item unless it is sure that it takes from that item, and what the item has left.
  */
+import { settlingAll, unsureLines } from "./decode.ts";
+import { bookLimits } from "./format.ts";
 import { type Currency, moneyText } from "./texts.ts";
 import type { Entry, Line } from "./values.ts";
 
@@ -37,6 +39,32 @@ function pairsOf({ lines, reversible }: Entry, isTurned: boolean): Map<string, P
     pair.items?.set(line.memo, units + (pair.items.get(line.memo) ?? 0n));
   }
   return pairs;
+}
+
+/**
+ * A capture as `limitByChain` needs it: with the memos of the hold whose items it has (ledger/books/item-origins.ts). Any
+ * other entry is returned as it is.
+ */
+export async function withHeldItems(
+  entry: Entry,
+  find: (key: string) => Promise<Entry | undefined>,
+): Promise<Entry> {
+  if (!settlingAll.has(entry) || pairsOf(entry, false).size === entry.lines.length) return entry;
+  let hold = entry;
+  for (let depth = 0; settlingAll.has(hold); depth += 1) {
+    const next = depth < bookLimits.changedEntries ? await find(hold.settles!) : undefined;
+    // Any further follower is a part.
+    if (next?.followers.length !== 1) return entry;
+    hold = next;
+  }
+  const named = (line: Line, at: number): Line =>
+    unsureLines.has(line) ? line : { ...line, memo: hold.lines[at]?.memo };
+  const { lines, reversible } = entry;
+  return {
+    ...entry,
+    lines: lines.map(named),
+    ...(reversible && { reversible: reversible.map(named) }),
+  };
 }
 
 /**

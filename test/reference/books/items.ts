@@ -1,6 +1,6 @@
 /** What reversals or parts have left of each line, by the memos of their lines (docs/guide/entries.md, "Refunds"). */
 import { type Booked, heldBy, type Resolved } from "./book.ts";
-import { namedLines, pairOf, Sums, turned } from "./refunds.ts";
+import { itemLines, namedLines, pairOf, Sums, turned } from "./refunds.ts";
 import { type Line, lineMemosOf } from "./wire.ts";
 
 const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
@@ -78,7 +78,7 @@ export function allowedAbove<T extends Line & { isUnknown?: boolean | undefined 
     for (const [depth, { owner }] of (booked.remainders ?? []).entries()) {
       const pair = pairOf(depth % 2 === 0 ? turned(line) : line);
       const rest = owner.rests.findLast(({ since }) => since <= moment)!;
-      const own = namedLines(owner)
+      const own = itemLines(owner)
         .map((one, at) => ({ ...one, amount: rest.left[at]!, isUnknown: rest.unknown[at] }))
         .filter((one) => pairOf(one) === pair);
       const item = own.filter((one) => memo !== "" && one.memo === memo);

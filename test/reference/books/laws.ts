@@ -7,6 +7,7 @@
  */
 import { type Booked, isUnder, lineageOf, type Resolved, sum } from "./book.ts";
 import { boundOf } from "./chart.ts";
+import { itemLines } from "./refunds.ts";
 import type { Refusal } from "./rules.ts";
 import { type AccountKey, currencyOf, type Line, lineMemosOf, nameOf } from "./wire.ts";
 
@@ -124,7 +125,7 @@ function requireNetRefunds(reversal: Booked, count: Count): void {
   while (chain[0]!.entry.reverses) chain.unshift(chain[0]!.target!);
   const [original, first] = chain as [Booked, Booked];
   const { lines, followers } = original;
-  const memos = lineMemosOf(original.entry);
+  const memos = itemLines(original).map(({ memo }) => memo);
   // Reversals from before level 9 and their copies may exceed an item, and so may whatever reverses such a bounce.
   const isNew = ({ level, entry, remainders }: Booked) =>
     level >= 9 && (!entry.copied || remainders !== undefined);

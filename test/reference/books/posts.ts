@@ -2,11 +2,19 @@
  * `post_entries` on the reference model. It executes a request group by group: a list, or any other item alone. Unlike
  * the ledger, it judges an entry once, and books the plans of a group after the last.
  */
-import { type Book, isUnder, namedBy, type Resolved } from "./book.ts";
+import { type Book, isUnder, namedBy, postedBy, type Resolved } from "./book.ts";
 import { type Plan, planOf, type ReferenceBooks } from "./books.ts";
 import { Branch, branchAccountsMax, branchesOf, ownBranchOfLine } from "./branches.ts";
 import { requireFairRefusal } from "./laws.ts";
-import { changedBy, nets, partFault, reverseNet, shortFault } from "./refunds.ts";
+import {
+  changedBy,
+  itemLines,
+  lostFault,
+  nets,
+  partFault,
+  reverseNet,
+  shortFault,
+} from "./refunds.ts";
 import { idsAreFree, type Room } from "./room.ts";
 import {
   dateFault,
@@ -247,6 +255,8 @@ export class Posts {
     const changed = plans.flatMap(({ resolved }) => changedBy(resolved));
     if (target && changed.includes(target)) return this.refuseSecondChange();
     if (target) room.readTarget(target);
+    if (books.level >= 9 && entry.reverses && target && postedBy(target).length > 0)
+      itemLines(target, room);
     const isNet = books.level >= 9 && target !== undefined && nets(entry, target);
     if (entry.reverses && !target?.entry.hold && !isNet) room.read(target?.followers.at(-1));
     if (entry.settles && target && books.openHolds.has(target) && time < deadlineOf(target))
@@ -254,6 +264,8 @@ export class Posts {
     let linked = isNet ? reverseNet(entry, target, room) : resolve(entry, target, time);
     if (books.level >= 9 && !isNet && "outcome" in linked)
       linked = partFault(linked, room) ?? shortFault(linked, room) ?? linked;
+    if (books.level >= 9 && entry.reverses && "outcome" in linked)
+      linked = lostFault(linked, room) ?? linked;
     if ("status" in linked) {
       if (linked.isOfItem) books.count("refused by an item");
       if (linked.isShort) books.count("refused as short");

@@ -76,7 +76,8 @@ function withFollowers(booked: Booked, { knownAt: moment, flags }: Query, words 
   const held = knownAt(moment, parts).at(-1)?.left;
   const isOpen = rest !== undefined && state !== "reversed";
   const isWhole = state === "none" && rest === booked.rests.at(-1);
-  const hidesMemos = isOpen && (flags & 2) === 0 && rest.hasBounced && !isWhole;
+  const hasMemos = booked.entry.free.some(({ kind }) => kind === lineMemosKind);
+  const hidesMemos = hasMemos && isOpen && (flags & 2) === 0 && rest.hasBounced && !isWhole;
   return (hidesMemos ? words.with(lineMemosAt(booked), 2 ** 32 - 1) : words).concat(
     chain(parts),
     held ? [7, ...amounts(...held)] : [],

@@ -43,9 +43,52 @@ export class Sums extends Map<string, bigint> {
 }
 
 /** Two lines between the same accounts have different memos. */
-function hasItems(booked: Booked): boolean {
-  const lines = namedLines(booked);
-  return new Set(lines.map(itemOf)).size > new Set(lines.map(pairOf)).size;
+const areItems = (lines: readonly Named[]): boolean =>
+  new Set(lines.map(itemOf)).size > new Set(lines.map(pairOf)).size;
+
+const derivesLines = ({ entry }: Booked): boolean => entry.link !== "" && !entry.hasLines;
+
+/** For an entry without lines that repeats a pair: the entries above it, up to 100 or the first with lines of its own. */
+function pathOf(booked: Booked, room?: Room): { path: Booked[]; origin: Booked | undefined } {
+  const path: Booked[] = [];
+  const repeats = new Set(booked.lines.map(pairOf)).size < booked.lines.length;
+  for (let one = booked; repeats && derivesLines(one) && path.length < 100; one = one.target!)
+    path.push(one.target!);
+  const origin = path.find((one) => !derivesLines(one));
+  if (room) room.work -= path.length;
+  room?.read(origin);
+  return { path, origin };
+}
+
+const isExact = (booked: Booked, path: readonly Booked[]): boolean =>
+  !booked.entry.reverses && path.every(({ parts }) => parts.length === 0);
+
+/** With the memos of the hold from which it has all its lines. */
+export function itemLines(booked: Booked, room?: Room): Named[] {
+  if (booked.entry.reverses) return namedLines(booked);
+  const { path, origin } = pathOf(booked, room);
+  const inherits = origin !== undefined && isExact(booked, path) && areItems(namedLines(origin));
+  return namedLines({ entry: (inherits ? origin : booked).entry, lines: booked.lines });
+}
+
+const hasItems = (booked: Booked): boolean => areItems(itemLines(booked));
+const hasMemos = ({ free }: Entry): boolean => free.some(({ kind }) => kind === 128);
+
+/** For an entry that its link allows otherwise: the refusal of a line that names an item which its target has lost. */
+export function lostFault(own: Resolved, room: Room): Refusal | null {
+  const { entry, target } = own;
+  if (!hasMemos(entry)) return null;
+  const { path, origin } = pathOf(target!, room);
+  if (entry.copied || path.length === 0) return null;
+  const stated = origin && namedLines(origin);
+  if (stated && (isExact(target!, path) || !areItems(stated))) return null;
+  const line = namedLines({ entry, lines: entry.lines }).findIndex(
+    ({ memo }) => memo !== "" && (stated?.some((one) => one.memo === memo) ?? true),
+  );
+  if (line < 0) return null;
+  const { debit, amount } = entry.lines[line]!;
+  const about = { account: debit, line, figures: [amount, -1n] };
+  return { status: entry.reverses ? "exceeds_original" : "exceeds_hold", about };
 }
 
 /** By pair and by item: what an entry has, and what has been taken. */
@@ -56,8 +99,8 @@ class Tally {
   readonly hasItems: boolean;
 
   constructor(booked: Booked) {
-    this.lines = namedLines(booked);
-    this.hasItems = hasItems(booked);
+    this.lines = itemLines(booked);
+    this.hasItems = areItems(this.lines);
     for (const line of this.lines)
       for (const key of [pairOf(line), itemOf(line)]) this.has.add(key, line.amount);
   }
@@ -198,6 +241,7 @@ export function reverseNet(entry: Entry, target: Booked, room: Room): Resolved |
   for (const [depth, owner] of owners.entries()) {
     if (depth > 0) {
       room.read(owner);
+      itemLines(owner, room);
       tally = tallyOf(owner, room);
     }
     size += owner.lines.length;
@@ -236,7 +280,8 @@ export function partFault(part: Resolved, room: Room): Refusal | null {
   const { entry, target, outcome } = part;
   if (outcome !== "adjusted" || entry.action === "increase") return null;
   if (entry.copied && !entry.nets) return null;
-  if (!entry.free.some(({ kind }) => kind === 128) || !hasItems(target!)) return null;
+  const lost = lostFault(part, room);
+  if (lost !== null || !hasMemos(entry) || !hasItems(target!)) return lost;
   const tally = new Tally(target!);
   for (const earlier of target!.parts) {
     room.read(earlier);
