@@ -342,7 +342,8 @@ test("A gateway without tokens refuses what a proxy has forwarded.", async () =>
   for (const name of names.split(" ")) {
     const proxy = api.with({ [name]: "192.0.2.7" });
     expect((await proxy.get(`${book}/chart`)).outcome, name).toBe("403 foreign_host");
-    expect((await proxy.get("/openapi.json")).status, name).toBe(403);
+    expect((await proxy.get("/")).status, name).toBe(403);
+    expect((await proxy.get("/openapi.json")).status, name).toBe(200);
     expect((await proxy.put(`${book}/entries/a`, topUp)).status, name).toBe(403);
   }
   const direct = await api.with({ "x-request-id": "1" }).put(`${book}/entries/a`, topUp);

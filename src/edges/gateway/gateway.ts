@@ -324,8 +324,11 @@ export class Gateway {
 
   /** All that is no operation of the API. @throws {Problem} */
   private serveOther(request: FastifyRequest, reply: FastifyReply): void {
-    if (this.options.tls === undefined) this.checkCaller(request.raw, true);
     const [url = ""] = request.url.split("?");
+    // The description of the API shows nothing of the ledger, and needs no token either.
+    if (this.options.tls === undefined && url === "/openapi.json")
+      checkLocal(request.headers, this.scheme, true);
+    else if (this.options.tls === undefined) this.checkCaller(request.raw, true);
     if (isRead(request) && !url.startsWith("/v1/")) {
       const fault = url === "/readyz" ? this.unready() : null;
       if (fault !== null) throw new Problem(503, "unavailable", fault);
