@@ -39,6 +39,7 @@ const portions = (total: number, max: number): number[] =>
 const pay = (to = "w:a", units: number | bigint = 1) => line(to, "bank", `${units} JPY`);
 const lines = [pay()];
 const guard = (account: string, exact = false) => ({ account, min: "0 JPY", exact });
+const items = ["Chair", "Table"].map((memo) => ({ ...pay(), memo }));
 /** Lines between so many accounts. */
 const star = (accounts: number, under = "w") => times(accounts - 1, (at) => pay(`${under}:${at}`));
 
@@ -250,6 +251,39 @@ const ofTables: Record<string, Check> = {
         pay("w:a", 5000 - count),
       ]);
     },
+  ),
+  "Hold: # lines in its earlier parts, for a part that names an item": check(
+    "too_many_parts",
+    async (count, books) => {
+      const settles = `${count}`;
+      await books.post(settles, { hold: {}, lines: items });
+      for (const [at, size] of portions(count, 1000).entries())
+        await books.post(`${count}-${at}`, {
+          settles,
+          action: "increase",
+          lines: times(size, () => pay()),
+        });
+      await books.post(
+        `${count}-bare`,
+        { settles, action: "capture-part", lines },
+        { dryRun: true },
+      );
+      await books.post(`${count}-named`, { settles, action: "capture-part", lines: items });
+    },
+  ),
+  "Hold: # in their records": check(
+    "too_many_parts",
+    async (bytes, books) => {
+      const settles = `${bytes}`;
+      await books.post(settles, { hold: {}, lines: items });
+      for (const [at, size] of portions(Math.ceil(bytes / 128), 128).entries()) {
+        // The rest of such a record takes less than three cells, and more than two.
+        const data = size > 3 ? text(128 * (size - 3) - 2) : undefined;
+        await books.post(`${bytes}-${at}`.padEnd(12), { settles, action: "increase", lines, data });
+      }
+      await books.post(`${bytes}-named`, { settles, action: "capture-part", lines: items });
+    },
+    { isSlow },
   ),
   "Key: # bytes": check("too_large", (bytes, books) => books.post(text(bytes), { lines })),
   "Poster (by): # bytes": check("too_large", async (bytes, _, ledger) =>

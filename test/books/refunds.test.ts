@@ -400,6 +400,22 @@ test("old bounces give nothing back and old refunds count for their items, also 
   expect(await stateOf(await openBooks(await copyOf(ledger)))).toEqual(await stateOf(books));
 });
 
+test("old refunds that are too large to read count against the sum, and the rest can be reversed", async () => {
+  const { ledger: first, books: old, path } = await openAt(8);
+  await old.define(chart);
+  const lines = Array.from({ length: bookLimits.lines }, () => back(1, "Table"));
+  const count = bookLimits.replayedLines / lines.length + 2;
+  await old.post("order", { lines: [sell(80, "Chair"), sell(count * lines.length, "Table")] });
+  for (let at = 0; at < count; at += 1) await old.post(`${at}`, { reverses: "order", lines });
+  await first.close();
+  const ledger = await openLedger(path, { levelMax: 9 });
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger);
+  expect(await codeOf(books.post("more", refund(81, "Table")))).toBe("exceeds_original");
+  await postAll(books, { table: refund(30, "Table"), rest: { reverses: "order" } });
+  expect([await shown(books, "order"), await kept(books)]).toEqual(["reversed", 0]);
+});
+
 test.each([
   ["chair", ["bounce"], "reversed", 0],
   ["bounce", ["again"], "reversed", 0],

@@ -41,6 +41,8 @@ interface Share {
 interface Pair extends Share {
   /** By memo. The lines without one are counted too, but limit nothing. */
   readonly items: Map<string, Share>;
+  /** What increases that name no item have added. It counts for each of them. */
+  raised: Units;
 }
 
 const { zero } = Units;
@@ -82,6 +84,7 @@ export class Items {
         amount: zero,
         taken: zero,
         items: new Map(),
+        raised: zero,
       };
       const item = pair.items.get(memo) ?? { lines: [], amount: zero, taken: zero };
       this.pairs.set(name, pair);
@@ -128,8 +131,10 @@ export class Items {
       const { amount, memo } = one;
       const pair = this.pairs.get(one.pair);
       if (pair === undefined) return { line, amount, left: zero };
-      const item = (memo !== "" && pair.items.get(memo)) || pair;
-      const left = pair.amount.minus(pair.taken).atMost(item.amount.minus(item.taken).orZero);
+      const item = memo === "" ? undefined : pair.items.get(memo);
+      const ofItem = item?.amount.plus(pair.raised).minus(item.taken).orZero;
+      const ofPair = pair.amount.minus(pair.taken);
+      const left = ofPair.atMost(ofItem ?? ofPair);
       if (amount.exceeds(left)) return { line, amount, left };
       this.count([one]);
     }
@@ -141,8 +146,9 @@ export class Items {
     for (const { pair: name, memo, amount } of lines) {
       const pair = this.pairs.get(name)!;
       const item = memo === "" ? undefined : pair.items.get(memo);
-      for (const share of [pair, ...(item ? [item] : pair.items.values())])
-        share.amount = share.amount.plus(amount);
+      pair.amount = pair.amount.plus(amount);
+      if (item === undefined) pair.raised = pair.raised.plus(amount);
+      else item.amount = item.amount.plus(amount);
     }
   }
 

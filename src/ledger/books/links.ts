@@ -127,10 +127,10 @@ export class Links {
     link.leftWords = 4 * link.released;
     copyWords(link.left, 0, link.held, 0, link.leftWords);
     this.writeAccounts();
-    const status = this.changeLeft(entry.extensions.action);
+    let status = this.changeLeft(entry.extensions.action);
+    if (status === BookStatus.ok && this.parts.netsRefunds)
+      status = yield* this.refunds.judgePart(this.record);
     if (status !== BookStatus.ok) return status;
-    if (this.parts.netsRefunds && !(yield* this.refunds.partFits(this.record)))
-      return BookStatus.exceedsHold;
     this.copyOwnLines();
     yield* this.finish();
     return BookStatus.ok;

@@ -22,6 +22,7 @@ import { Action, absent } from "../../protocol/books/extensions.ts";
 import {
   BookStatus,
   bookLimits,
+  cellWords,
   EntryFlag,
   Outcome,
   recordLayout,
@@ -72,6 +73,8 @@ export interface Owner {
 export class Refunds {
   private readonly view = new EntryView();
   private readonly origins: ItemOrigins;
+  /** What `load` has read for the entry. A small entry may follow thousands of large ones. */
+  private readonly replayed = { lines: 0, cells: 0 };
 
   constructor(
     private readonly parts: BookParts,
@@ -84,6 +87,7 @@ export class Refunds {
   *openTarget(record: LoadedRecords, isFollowed: boolean): Work<Owner | null> {
     const { entry, link } = this.draft;
     const { target } = link;
+    this.beginReplay();
     const isNew = !isOldCopy(entry);
     const mayBeSeveral = mayHaveItems(target) || mayInherit(target);
     const lines = mayBeSeveral ? yield* this.linesOf(record, target) : undefined;
@@ -143,6 +147,15 @@ export class Refunds {
    * nothing back has something left. The refusal is then noted.
    */
   *takesAll(): Work<boolean> {
+    // A list books its entries without this search, so the search must not count against what `take` may read.
+    const { lines, cells } = this.replayed;
+    this.beginReplay();
+    const takesAll = yield* this.findsNoOldBounce();
+    this.beginReplay(lines, cells);
+    return takesAll;
+  }
+
+  private *findsNoOldBounce(): Work<boolean> {
     const { index, loaded, room } = this.parts;
     let searched = 0;
     for (let rows = [this.draft.link.row], depth = 1; rows.length > 0; depth += 1) {
@@ -151,7 +164,7 @@ export class Refunds {
         for (let sequence = 1; ; sequence += 1) {
           const row = yield* index.inChain(Chain.followers, target, sequence);
           if (row === none) break;
-          if (searched === bookLimits.searchedReversals) return true;
+          if (searched === bookLimits.searchedReversals || this.hasReadTooMuch) return true;
           searched += 1;
           yield* loaded.load(row, 1);
           room.spend(1);
@@ -202,26 +215,41 @@ export class Refunds {
     return line >= 0;
   }
 
-  /** Whether a part takes no more of an item than the hold has left of it. Otherwise it has noted the refusal. */
-  *partFits(record: LoadedRecords): Work<boolean> {
+  /** Refuses a part that takes more of an item than the hold has left of it. Returns a `BookStatus`. */
+  *judgePart(record: LoadedRecords): Work<number> {
     const { draft, view } = this;
     const { entry, link } = draft;
     const { action, lineMemosAt } = entry.extensions;
-    if (isOldCopy(entry) || action === Action.increase) return true;
-    if (lineMemosAt === absent) return true;
-    if (!mayHaveItems(link.target) && !mayInherit(link.target)) return true;
+    if (isOldCopy(entry) || action === Action.increase) return BookStatus.ok;
+    if (lineMemosAt === absent) return BookStatus.ok;
+    if (!mayHaveItems(link.target) && !mayInherit(link.target)) return BookStatus.ok;
     const inherited = yield* this.origins.find(record, link.target);
-    if (this.refusesLost(inherited)) return false;
+    if (this.refusesLost(inherited)) return BookStatus.exceedsHold;
     const items = new Items(inherited.lines);
-    if (!items.areSeveral) return true;
+    if (!items.areSeveral) return BookStatus.ok;
+    this.beginReplay();
     for (let sequence = 1; sequence < link.sequence; sequence += 1) {
       yield* this.load(yield* this.parts.index.inChain(Chain.parts, link.row, sequence));
+      // The original of a copy may be older than this limit.
+      if (this.hasReadTooMuch)
+        return entry.has(EntryFlag.copied) ? BookStatus.ok : BookStatus.tooManyParts;
       if (view.extensions.action === Action.increase) items.raise(itemLinesOf(view));
       else items.count(itemLinesOf(view));
     }
     const excess = items.take(itemLinesOf(entry));
-    if (excess !== null) this.refuse(excess, entry.moves.debit(excess.line));
-    return excess === null;
+    if (excess === null) return BookStatus.ok;
+    this.refuse(excess, entry.moves.debit(excess.line));
+    return BookStatus.exceedsHold;
+  }
+
+  private beginReplay(lines = 0, cells = 0): void {
+    this.replayed.lines = lines;
+    this.replayed.cells = cells;
+  }
+
+  private get hasReadTooMuch(): boolean {
+    const { lines, cells } = this.replayed;
+    return lines > bookLimits.replayedLines || 4 * cellWords * cells > bookLimits.replayedBytes;
   }
 
   /** Into `parts.loaded` and the view. */
@@ -229,7 +257,10 @@ export class Refunds {
     const { loaded, room } = this.parts;
     yield* loaded.load(row);
     assert(this.view.openRecord(loaded.memory, 0), "a stored entry was checked");
-    room.spend(cellsFor(loaded.word(head.words)));
+    const cells = cellsFor(loaded.word(head.words));
+    room.spend(cells);
+    this.replayed.cells += cells;
+    this.replayed.lines += this.view.moves.lines;
   }
 
   /** With the memos that it inherits, which a reversal never does. It may replace `parts.loaded`. */
@@ -278,17 +309,22 @@ export class Refunds {
     return owner;
   }
 
-  /** For an entry without a remainder. Its last reversal knows the pairs, but only all of them know the items. */
+  /**
+   * For an entry without a remainder. Its last reversal knows the pairs, but only all of them know the items. If they are too
+   * large to read, they count as if they had named none, so that the entry can still be reversed.
+   */
   private *countFollowers(owner: Owner): Work {
     const { index, loaded } = this.parts;
     const { row, items } = owner;
     const last = yield* index.endOfChain(Chain.followers, row);
     if (last.row === none) return;
-    if (items.areSeveral) {
-      for (let sequence = 1; sequence <= last.length; sequence += 1) {
-        yield* this.load(yield* index.inChain(Chain.followers, row, sequence));
-        items.count(turned(itemLinesOf(this.view)));
-      }
+    const taken: ItemLine[][] = [];
+    while (items.areSeveral && taken.length < last.length && !this.hasReadTooMuch) {
+      yield* this.load(yield* index.inChain(Chain.followers, row, taken.length + 1));
+      taken.push(turned(itemLinesOf(this.view)));
+    }
+    if (taken.length === last.length) {
+      for (const lines of taken) items.count(lines);
     } else {
       yield* this.load(last.row);
       const leftAt = loaded.word(head.words) - 4 * items.lines.length;

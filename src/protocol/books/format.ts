@@ -45,6 +45,9 @@ export const bookLimits = {
   changedLines: 4000,
   /** The later reversals in which a reversal without lines looks for a bounce that has given nothing back. */
   searchedReversals: 2000,
+  /** Of the earlier parts or reversals that one entry reads to tell items apart. They keep it from stalling the ledger. */
+  replayedLines: 10_000,
+  replayedBytes: 8 * 2 ** 20,
   /** Entries that change one hold and leave it open. It can always be ended. */
   parts: 1000,
   /** Accounts in an entry's `force`. */

@@ -191,16 +191,37 @@ export function encodeRemainder(rest: Remainder, sequence: number): number[] {
   return Array.from({ length }, (_, at) => words[at] ?? 0).with(1, length);
 }
 
-function tallyOf(owner: Booked, room: Room): Tally {
+/** The records that one entry reads to tell items apart. */
+class Replay {
+  private lines = 0;
+  private cells = 0;
+
+  constructor(readonly room: Room) {}
+
+  read(booked: Booked): void {
+    this.room.read(booked);
+    this.lines += booked.lines.length;
+    this.cells += cellsOf(booked.words.length);
+  }
+
+  get isSpent(): boolean {
+    return this.lines > 10_000 || this.cells > 65_536;
+  }
+}
+
+function tallyOf(owner: Booked, replay: Replay): Tally {
   const tally = new Tally(owner);
   const rest = owner.rests.at(-1);
   if (rest === undefined) {
-    for (const follower of owner.followers)
-      for (const line of namedLines(follower)) tally.count(turned(line));
-    for (const follower of owner.followers.slice(tally.hasItems ? 0 : -1)) room.read(follower);
+    const unread = [...owner.followers];
+    while (tally.hasItems && unread.length > 0 && !replay.isSpent) replay.read(unread.shift()!);
+    if (unread.length > 0) replay.read(unread.at(-1)!);
+    for (const line of owner.followers.flatMap(namedLines).map(turned))
+      if (unread.length === 0) tally.count(line);
+      else tally.taken.add(pairOf(line), line.amount);
     return tally;
   }
-  room.work -= cellsOf(encodeRemainder(rest, 0).length);
+  replay.room.work -= cellsOf(encodeRemainder(rest, 0).length);
   for (const [at, line] of tally.lines.entries()) {
     tally.taken.add(pairOf(line), line.amount - rest.left[at]!);
     tally.taken.add(itemOf(line), rest.named[at]!);
@@ -221,7 +242,8 @@ export function changedBy({ target, remainders }: Resolved): Booked[] {
 }
 
 export function reverseNet(entry: Entry, target: Booked, room: Room): Resolved | Refusal {
-  let tally = tallyOf(target, room);
+  const replay = new Replay(room);
+  let tally = tallyOf(target, replay);
   const { left } = tally.shown();
   const isUsed = target.followers.length > 0;
   if (isUsed && sum(left) === 0n) return { status: "already_reversed" };
@@ -240,9 +262,9 @@ export function reverseNet(entry: Entry, target: Booked, room: Room): Resolved |
   let size = 0;
   for (const [depth, owner] of owners.entries()) {
     if (depth > 0) {
-      room.read(owner);
+      replay.read(owner);
       itemLines(owner, room);
-      tally = tallyOf(owner, room);
+      tally = tallyOf(owner, replay);
     }
     size += owner.lines.length;
     if (depth >= 100 || size > 4000) return { status: "too_many_reversals" };
@@ -283,8 +305,10 @@ export function partFault(part: Resolved, room: Room): Refusal | null {
   const lost = lostFault(part, room);
   if (lost !== null || !hasMemos(entry) || !hasItems(target!)) return lost;
   const tally = new Tally(target!);
+  const replay = new Replay(room);
   for (const earlier of target!.parts) {
-    room.read(earlier);
+    replay.read(earlier);
+    if (replay.isSpent) return entry.copied ? null : { status: "too_many_parts" };
     for (const line of namedLines(earlier)) {
       const isNamed = line.memo !== "" && tally.has.has(itemOf(line));
       const items = tally.lines.filter((one) => pairOf(one) === pairOf(line)).map(itemOf);
@@ -310,14 +334,15 @@ export function shortFault(
 ): Refusal | null {
   if (!entry.reverses || entry.hasLines || entry.copied) return null;
   const found = target!.followers.map((one) => ({ one, isBounce: false }));
+  const replay = new Replay(room);
   for (const [at, { one, isBounce }] of found.entries()) {
-    if (at === 2000) break;
+    if (at === 2000 || replay.isSpent) break;
     room.work -= 1;
     if (one.remainders) continue;
     found.push(...one.followers.map((next) => ({ one: next, isBounce: !isBounce })));
     if (!isBounce) continue;
-    room.read(one);
-    const { left } = tallyOf(one, room).shown();
+    replay.read(one);
+    const { left } = tallyOf(one, replay).shown();
     const first = left.findIndex((amount) => amount > 0n);
     if (first < 0) continue;
     const back = turned(one.lines[first]!);
