@@ -227,7 +227,8 @@ export class ChangeBook {
     const { memory } = reader;
     const version = reader.word();
     const nameAt = reader.text(bookLimits.nameBytes);
-    const settings = this.readJson(bookLimits.settingsBytes) as StoredSettings;
+    const spare = coversBranches ? statesBranch.length : 0;
+    const settings = this.readJson(bookLimits.settingsBytes + spare) as StoredSettings;
     const faultOf = coversBranches ? storedSettingsFault : settingsFault;
     if (faultOf(settings, book.rules.chart) !== null || !isName(memory, nameAt)) return malformed;
     if (settings.frozenBelow !== undefined && !parts.extendsEntries) return malformed;
@@ -265,7 +266,11 @@ export class ChangeBook {
   }
 
   private isStated({ branch }: StoredSettings): boolean {
-    return branch !== undefined || textAt(this.reader.memory, this.jsonAt).startsWith(statesBranch);
+    return branch !== undefined || this.beginsWithSpace;
+  }
+
+  private get beginsWithSpace(): boolean {
+    return textAt(this.reader.memory, this.jsonAt).startsWith(statesBranch);
   }
 
   /** The accounts below a name that gets a first limit on its branch, or a status. Each needs a row of the room. */
@@ -296,7 +301,9 @@ export class ChangeBook {
     countsUp: boolean,
   ): number {
     const { record, room } = this.parts;
-    if (this.jsonBytes(nameAt) > bookLimits.settingsBytes) return BookStatus.tooLarge;
+    // The space that states `branch` is free, so that the largest settings of a lower level can be copied.
+    const spare = this.parts.coversBranches && this.beginsWithSpace ? statesBranch.length : 0;
+    if (this.jsonBytes(nameAt) > bookLimits.settingsBytes + spare) return BookStatus.tooLarge;
     if (first !== none) record.setRow(head.target, first);
     record.set(head.detail, above);
     if (countsUp) {

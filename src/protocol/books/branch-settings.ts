@@ -6,7 +6,9 @@
  *
  * Invariant: the ledger infers a new meaning only for a field whose value changes.
  */
+import { formatLevel } from "../../core/format-level.ts";
 import type { BranchField, Settings, StoredSettings } from "./chart.ts";
+import { bookLimits } from "./format.ts";
 
 export const branchFields = ["frozen", "min", "max"] as const satisfies BranchField[];
 
@@ -47,9 +49,18 @@ export function inferredBranch(before: StoredSettings, next: Settings): StoredSe
   );
 }
 
-/** The JSON of a request that the ledger stores with exactly the `branch` that it has, or lacks. */
-export function statedSettings(settings: StoredSettings, json = JSON.stringify(settings)): string {
-  return exactFields(settings).length > 0 ? statesBranch + json : json;
+/**
+ * The JSON of a request that the ledger stores with exactly the `branch` that it has, or lacks.
+ * @param level - The ledger's, if it is known. Below level 9, the space counts against the size, and is not needed.
+ */
+export function statedSettings(
+  settings: StoredSettings,
+  json = JSON.stringify(settings),
+  level?: number,
+): string {
+  const isLower = level !== undefined && formatLevel(level)?.coversBranches === false;
+  const lacksRoom = isLower && Buffer.byteLength(json) === bookLimits.settingsBytes;
+  return exactFields(settings).length > 0 && !lacksRoom ? statesBranch + json : json;
 }
 
 /** For a reader that would refuse the field. Returns null if the JSON has none. */

@@ -240,8 +240,9 @@ export class Write {
   }
 
   private update(book: Book, content: number[]): Status | null {
+    const spare = this.books.level >= 9 ? 1 : 0;
     const item = decode(content, (reader) => {
-      const [version, name, json] = [reader.word(), reader.text(200), reader.text(32_768)];
+      const [version, name, json] = [reader.word(), reader.text(200), reader.text(32_768 + spare)];
       return { version, name, json, settings: parseSettings(json, book.chart, this.books.level) };
     });
     if (item === null || !isName(item.name)) return "malformed";
@@ -277,7 +278,7 @@ export class Write {
     if (carries) settings.shared = shared;
     const carried = carries ? adding(item.json, "shared", shared) : item.json;
     const json = text(inferred ? adding(carried, "branch", inferred) : carried);
-    if (json[0]! > 32_768) return "too_large";
+    if (json[0]! > 32_768 + (item.json[0] === " " ? spare : 0)) return "too_large";
     const record: NewRecord = {
       kind: "settings",
       content: text(name).concat(json),
