@@ -266,11 +266,11 @@ export class ChangeBook {
   }
 
   private isStated({ branch }: StoredSettings): boolean {
-    return branch !== undefined || this.beginsWithSpace;
+    return branch !== undefined || this.json.startsWith(statesBranch);
   }
 
-  private get beginsWithSpace(): boolean {
-    return textAt(this.reader.memory, this.jsonAt).startsWith(statesBranch);
+  private get json(): string {
+    return textAt(this.reader.memory, this.jsonAt);
   }
 
   /** The accounts below a name that gets a first limit on its branch, or a status. Each needs a row of the room. */
@@ -302,7 +302,8 @@ export class ChangeBook {
   ): number {
     const { record, room } = this.parts;
     // The space that states `branch` is free, so that the largest settings of a lower level can be copied.
-    const spare = this.parts.coversBranches && this.beginsWithSpace ? statesBranch.length : 0;
+    const hasOneSpace = this.json.startsWith(`${statesBranch}{`);
+    const spare = this.parts.coversBranches && hasOneSpace ? statesBranch.length : 0;
     if (this.jsonBytes(nameAt) > bookLimits.settingsBytes + spare) return BookStatus.tooLarge;
     if (first !== none) record.setRow(head.target, first);
     record.set(head.detail, above);

@@ -278,7 +278,7 @@ export class Write {
     if (carries) settings.shared = shared;
     const carried = carries ? adding(item.json, "shared", shared) : item.json;
     const json = text(inferred ? adding(carried, "branch", inferred) : carried);
-    if (json[0]! > 32_768 + (item.json[0] === " " ? spare : 0)) return "too_large";
+    if (json[0]! > 32_768 + (item.json.startsWith(" {") ? spare : 0)) return "too_large";
     const record: NewRecord = {
       kind: "settings",
       content: text(name).concat(json),
