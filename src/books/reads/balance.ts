@@ -108,7 +108,9 @@ export class BalanceReader {
   async balanceOf(listed: Listed, side: Side | undefined, wants = (_: bigint) => true) {
     const { currency } = this;
     const positive = side ?? "debit";
-    const reserved = await this.reservedOf(listed);
+    const then = this.momentOfHolds(listed);
+    const isListed = then === null && !listed.totals.lacksIncoming;
+    const reserved = isListed ? listed.totals.reserved : await this.reservedOf(listed, then);
     const posted = signOfSide(positive) * listed.totals.net;
     const held = reserved[opposite(positive)];
     if (!wants(posted - held)) return null;
@@ -122,10 +124,9 @@ export class BalanceReader {
     };
   }
 
-  private async reservedOf(listed: Listed): Promise<BySide> {
+  private async reservedOf(listed: Listed, then: bigint | null): Promise<BySide> {
     const { channel, currency, period } = this;
     const { selection, knownAt } = listed;
-    const then = this.momentOfHolds(listed);
     const query = { ...this.query, through: dayMax };
     const { totals } = then === null ? listed : await this.list(selection, then, query);
     const { prefix } = selection;

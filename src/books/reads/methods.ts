@@ -71,6 +71,7 @@ const throwingReason = ["findEntries", "findAccounts", "balances", "report", "st
 
 /** A read may be repeated, and a list reads much later, so both get a copy. @throws {Refused} */
 function optionsOf<Options>(channel: Channel, method: ReadMethod, given: Last<Options>) {
+  if (given.length === 0) return {} as WithoutNull<Options>;
   if (given.filter(isObject).length > 1) {
     const message = `${method} takes one object; put all its options into that, and those of a page into page()`;
     throw new Refused("malformed", message);
@@ -94,14 +95,15 @@ export function readsOver(channel: Channel, check?: () => void): Pick<Books, Rea
     const own = new CallLimits(channel, options.filter(hasLimits), throwingReason.includes(method));
     return new StoppableChannel(channel, own, check);
   };
-  const call = async <Options, T>(
-    method: ReadMethod,
-    given: Last<Options>,
-    work: Work<Options, T>,
-  ) => {
-    const options = optionsOf(channel, method, given);
-    const view = viewOf(method, options);
-    return view.calls.during(() => work(view, options));
+  const call = <Options, T>(method: ReadMethod, given: Last<Options>, work: Work<Options, T>) => {
+    try {
+      const options = optionsOf(channel, method, given);
+      const view = viewOf(method, options);
+      return view.calls.during(() => work(view, options));
+    } catch (error) {
+      // An async function would do this too, but cost each read three more turns.
+      return Promise.reject(error);
+    }
   };
   const read: typeof call = (method, given, work) =>
     call(method, given, (view, options) => view.inOneHistory(() => work(view, options)));
