@@ -8,7 +8,7 @@
 namespace pacioli {
 
 // Incremented whenever the meaning of this interface changes.
-constexpr uint32_t addon_version = 20;
+constexpr uint32_t addon_version = 21;
 
 // One operation, described by JavaScript. A slot's descriptor is not touched by JavaScript from
 // the time the slot is queued until its completion was copied out.

@@ -9,6 +9,7 @@
 #include "column.h"
 #include "entry.h"
 #include "filter.h"
+#include "groups.h"
 #include "merge.h"
 #include "pass.h"
 #include "probe.h"
@@ -378,6 +379,57 @@ napi_value call_pass_rows(napi_env env, napi_callback_info info) {
   return make_number(env, static_cast<double>(pass_rows(ranges[0], ranges[1], ascending)));
 }
 
+// The arguments that `packEntries` and `unpackEntries` share.
+struct GroupArguments {
+  Span code;
+  Span entries;
+  size_t count;
+  unsigned words;
+
+  // Returns false after it has thrown.
+  bool read(napi_env env, napi_callback_info info) {
+    Arguments<7> arguments;
+    Words all_code;
+    Words all_entries;
+    size_t code_at;
+    size_t room;
+    size_t at;
+    if (!arguments.read(env, info) || !read_words(env, arguments.values[0], &all_code) ||
+        !read_size(env, arguments.values[1], &code_at) ||
+        !read_size(env, arguments.values[2], &room) ||
+        !read_words(env, arguments.values[3], &all_entries) ||
+        !read_size(env, arguments.values[4], &at) || !read_size(env, arguments.values[5], &count) ||
+        !read_entry_words(env, arguments.values[6], &words)) {
+      throw_type_error(env, "expected (code, codeAt, room, entries, at, count, entryWords)");
+    } else if (!cut(all_code, code_at, room, 1, &code) ||
+               !cut(all_entries, at, count, words, &entries)) {
+      outside(env);
+    } else if (overlap(code, entries)) {
+      overlapping(env);
+    } else {
+      return true;
+    }
+    return false;
+  }
+};
+
+napi_value call_pack_entries(napi_env env, napi_callback_info info) {
+  GroupArguments given;
+  if (!given.read(env, info)) return nullptr;
+  const ptrdiff_t used =
+      pack_entries(given.code.base, given.code.length, given.entries.base, given.count, given.words);
+  return make_number(env, static_cast<double>(used));
+}
+
+napi_value call_unpack_entries(napi_env env, napi_callback_info info) {
+  GroupArguments given;
+  if (!given.read(env, info)) return nullptr;
+  const bool sound = unpack_entries(given.code.base, given.code.length, given.entries.base,
+                                    given.count, given.words);
+  napi_value result;
+  return napi_get_boolean(env, sound, &result) == napi_ok ? result : nullptr;
+}
+
 }  // namespace
 
 void export_sorted_runs(Napi::Env env, Napi::Object exports) {
@@ -389,6 +441,8 @@ void export_sorted_runs(Napi::Env env, Napi::Object exports) {
   set_function(env, exports, "probeRuns", call_probe_runs);
   set_function(env, exports, "searchEntries", call_search_entries);
   set_function(env, exports, "passRows", call_pass_rows);
+  set_function(env, exports, "packEntries", call_pack_entries);
+  set_function(env, exports, "unpackEntries", call_unpack_entries);
 }
 
 }  // namespace pacioli

@@ -75,6 +75,20 @@ function sortedRuns() {
   assert.equal(addon.passRows(rows, 0, 2, 4, rows, 8, 2, 4, true), 5);
   assert.equal(addon.columnEntries(target, 576, 6, 0, rows, 0, 4, 4, -1, -1), 4);
   assert.equal(addon.columnEntries(target, 584, 4, 0, rows, 2, 4, 4, 8, 0), 0);
+  const groups = new Uint32Array(800);
+  for (const entryWords of [4, 6]) {
+    const used = addon.packEntries(groups, 0, 800, entries, 0, 100, entryWords);
+    const exact = groups.slice(0, used);
+    const back = new Uint32Array(100 * entryWords);
+    assert.equal(addon.packEntries(exact.slice(1), 0, used - 1, entries, 0, 100, entryWords), -1);
+    assert.equal(addon.unpackEntries(exact, 0, used, back, 0, 100, entryWords), true);
+    assert.deepEqual(back, entries.slice(0, back.length));
+    assert.equal(
+      addon.unpackEntries(exact.slice(0, -1), 0, used - 1, back, 0, 100, entryWords),
+      false,
+    );
+    assert.equal(addon.unpackEntries(exact.fill(-1), 0, used, back, 0, 100, entryWords), false);
+  }
   const wide = new Uint32Array(64).fill(9, 63);
   const narrow = new Uint32Array(4);
   assert.equal(addon.usedWords(wide, 0, 2), 1 << 31);

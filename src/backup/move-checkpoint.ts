@@ -22,12 +22,14 @@ import {
   blockHeaderWords,
   blockLayout,
   indexRefs,
+  payloadWords,
   refWords,
 } from "../storage/format.ts";
 import { BlockSeals } from "../storage/grid/block-seals.ts";
 import type { Chain } from "../storage/grid/chain.ts";
+import { BlockShape } from "../storage/runs/block-shape.ts";
 import type { RunPart } from "../storage/runs/index-state.ts";
-import { blockFilters, type RunOptions, runOptions } from "../storage/runs/options.ts";
+import { blockFilters, type RunOptions, runOptions, sheetsLimit } from "../storage/runs/options.ts";
 import { pageIndexRefs } from "../storage/tables/page-refs.ts";
 import type { RefList } from "../storage/tables/ref-list.ts";
 import type { DataFileLayout } from "../wal/data-file.ts";
@@ -81,8 +83,9 @@ class Move {
   private readonly newSeals: BlockSeals;
   private readonly runs: RunOptions;
   private readonly block: IoBuffer;
-  /** Those of one filter block. */
-  private readonly filters = new Uint32Array(blockFilters * filterWords);
+  /** The filters that are in no block yet: too few for one, and those of the sheets that were moved last. */
+  private readonly filters = new Uint32Array((blockFilters + sheetsLimit) * filterWords);
+  private readonly entries = new Uint32Array(payloadWords);
   private moved = 0;
 
   constructor(private readonly options: MoveOptions) {
@@ -143,27 +146,44 @@ class Move {
   private async moveRun(part: RunPart): Promise<void> {
     const { run } = part;
     const { filters } = this;
-    const { kernels, filterSeed } = this.runs;
-    for (let first = 0; first < part.blocks; first += blockFilters) {
-      const count = Math.min(blockFilters, part.blocks - first);
-      // An unfinished run has not written its last filters. A start builds those.
-      const hasFilters = first / blockFilters < part.filterBlocks;
-      for (let place = 0; place < count; place += 1) {
-        await this.moveListed(run.refs, first + place, (words, at) => {
-          if (!hasFilters) return;
-          const filterAt = place * filterWords;
-          const idsAt = at + entryKeyAt;
-          const ids = part.entriesIn(first + place);
-          kernels.buildFilter(filters, filterAt, words, idsAt, run.entryWords, ids, filterSeed);
-        });
+    let filterBlock = 0;
+    for (let first = 0, end = 0; first < part.blocks; first = end) {
+      end = run.sheetsEnd(first);
+      const ref = await this.moveListed(run.refs, first, (words, at) => {
+        // An unfinished run has not written its last filters. A start builds those.
+        if (filterBlock === part.filterBlocks) return;
+        for (let block = first; block < end; block += 1) {
+          const filterAt = (block - filterBlock * blockFilters) * filterWords;
+          this.buildFilter(part, block, words, at - blockHeaderWords, filterAt);
+        }
+      });
+      for (let block = first + 1; block < end; block += 1) run.refs.set(block, ref[0]!, ref, 1);
+      for (; filterBlock < part.filterBlocks; filterBlock += 1) {
+        const count = Math.min(blockFilters, part.blocks - filterBlock * blockFilters);
+        if (filterBlock * blockFilters + count > end) break;
+        await this.moveListed(run.filterRefs, filterBlock, (words, at) =>
+          words.set(filters.subarray(0, count * filterWords), at),
+        );
+        filters.copyWithin(0, count * filterWords);
       }
-      if (!hasFilters) continue;
-      await this.moveListed(run.filterRefs, first / blockFilters, (words, at) =>
-        words.set(filters.subarray(0, count * filterWords), at),
-      );
     }
     run.chain.freeze();
     await this.moveChain(run.chain);
+  }
+
+  private buildFilter(
+    { run }: RunPart,
+    block: number,
+    words: Uint32Array,
+    blockAt: number,
+    filterAt: number,
+  ): void {
+    const { kernels, filterSeed } = this.runs;
+    const { filters, entries } = this;
+    const shape = new BlockShape().locate(run, block);
+    const { count } = shape;
+    shape.copy(kernels, words, blockAt, 0, count, entries, 0);
+    kernels.buildFilter(filters, filterAt, entries, entryKeyAt, run.entryWords, count, filterSeed);
   }
 
   private async moveChain(chain: Chain): Promise<void> {

@@ -8,7 +8,7 @@
  * 32-bit words, and names ending in `Max` are limits (`native/sorted_runs/`).
  */
 export const nativeLayout = {
-  version: 20,
+  version: 21,
   pageSize: 4096,
   checksumPiecesMax: 16,
 

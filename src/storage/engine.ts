@@ -211,10 +211,10 @@ export class StorageEngine {
       reader,
       this.partCache,
       partReader,
-      this.group.writes,
+      this.group.builder,
     );
     const caches = { blocks: this.cache, parts: this.partCache, rows: rowCache, checksums };
-    this.queries = new QueryReads(this.grid, caches, this.group.writes, options.onDamaged);
+    this.queries = new QueryReads(this.grid, caches, this.group.builder, options.onDamaged);
     this.indexes = new TransferIndexes(this.group, blocks);
     this.accountIndexes = new AccountIndexes(this.group, blocks);
     const ofTotals = [paged[3]!, append[10]!, append[11]!, append[12]!] as const;
@@ -339,6 +339,7 @@ export class StorageEngine {
     this.grid.freeSet.levelMax = settings.level.gridBlocksMax;
     for (const table of this.append) table.configure(settings.level);
     if (settings.level.masksRows) this.group.beginMasks();
+    this.group.builder.packs = settings.level.packsRuns;
   }
 
   /** A trailer of the checkpoint that was opened or frozen last; length 0 if there is none. */
@@ -386,19 +387,22 @@ export class StorageEngine {
     assert(this.onCompacted === null, "one op at a time");
     if (this.grid.halted) return false;
     this.op = op;
-    let blocks = this.group.endOp(op) + this.early.plan(op, this.settings);
+    const runBlocksMax = this.group.endOp(op);
+    let blocks = this.early.plan(op, this.settings);
     for (let index = 0; index < this.append.length; index += 1) {
       blocks += this.append[index]!.blocksToSeal();
     }
-    if (blocks > this.grid.freeSet.available) {
-      this.grid.failFull(blocks);
+    if (blocks + runBlocksMax > this.grid.freeSet.available) {
+      this.grid.failFull(blocks + runBlocksMax);
       return false;
     }
     for (let index = 0; index < this.append.length; index += 1) this.append[index]!.seal(op);
     for (let index = 0; index < this.paged.length; index += 1) this.paged[index]!.opEnded();
     this.early.place();
     this.copies.growAhead(this.early.changedPages);
+    const { sealedBlocks } = this.group.writes;
     this.runsAdvanced = this.group.advance();
+    blocks += this.runsAdvanced ? this.group.writes.sealedBlocks - sealedBlocks : runBlocksMax;
     if (blocks > 0) this.grid.reserveFile();
     const saturated = this.grid.saturated || this.writer.behind;
     this.bursts.add(blocks + this.writer.pace(op), this.grid.writing, saturated);

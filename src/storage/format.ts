@@ -35,7 +35,7 @@ export const blockLayout = defineLayout("Block", headerSize, [
   ["length", 4],
   /** Rows, entries or pages in the payload. */
   ["count", 4],
-  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. Or `byDifferences`. */
+  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. Or `byDifferences`, also in a block of a run's sheets. */
   ["omitted", 4],
   /** Of the parts from the second on; zero in a page block. */
   ["partChecksums", 112],

@@ -19,7 +19,7 @@ test.each([
   ["parts", IndexId.userData64, [0]],
 ])("all queries read %s at once, in pairs the same, with the smallest caches", (_, id, upper) => {
   const layout = new RunLayout(1, 5);
-  const { file, grid, writes } = layout;
+  const { file, grid, builder } = layout;
   const index = layout.index(id);
   const keyOf = (row: number): number[] => [1 + (row % keys), ...upper];
   const all = Array.from({ length: runs * runRows }, (_, row) => row);
@@ -35,7 +35,7 @@ test.each([
     rows: new BlockCache(file, 0, 8, 128),
     checksums: new PartChecksums(0, allocateWords),
   };
-  const reads = new QueryReads(grid, caches, writes, (block) => expect.fail(block.reason));
+  const reads = new QueryReads(grid, caches, builder, (block) => expect.fail(block.reason));
   let walking = queriesRunningMax;
   const found = Array.from({ length: queriesRunningMax }, (_, query) => {
     const rows: number[] = [];

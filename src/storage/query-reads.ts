@@ -16,7 +16,7 @@ import type { DamagedBlock } from "./options.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
 import { aheadMax } from "./runs/index-cursor.ts";
 import { RowCursor } from "./runs/row-cursor.ts";
-import type { RunWrites } from "./runs/run-writes.ts";
+import type { RunBuilder } from "./runs/run-builder.ts";
 import type { AppendTable } from "./tables/append-table.ts";
 import { RowFetcher } from "./tables/row-fetcher.ts";
 
@@ -47,15 +47,15 @@ export class QueryReads {
   constructor(
     private readonly grid: Grid,
     private readonly caches: QueryCaches,
-    private readonly writes: RunWrites,
+    private readonly builder: RunBuilder,
     private readonly onDamaged: (block: DamagedBlock) => void,
   ) {}
 
   /** At most `queriesRunningMax` readers may read at the same time. */
   createReader(): QueryReader {
-    const { grid, caches, writes, onDamaged, readers } = this;
+    const { grid, caches, builder, onDamaged, readers } = this;
     const partReads = readers.length === 0 ? partReadsMax : queryReadsMax;
-    const reader = new QueryReader(grid, caches, writes, onDamaged, partReads);
+    const reader = new QueryReader(grid, caches, builder, onDamaged, partReads);
     readers.push(reader);
     return reader;
   }
@@ -76,7 +76,7 @@ export class QueryReader {
   constructor(
     grid: Grid,
     caches: QueryCaches,
-    writes: RunWrites,
+    builder: RunBuilder,
     onDamaged: (block: DamagedBlock) => void,
     partReads: number,
   ) {
@@ -84,7 +84,7 @@ export class QueryReader {
     this.reader = new CachedReader(grid, blocks, onDamaged, queryReadsMax, slotsSpared);
     this.partReader = new PartReader(grid, parts, checksums, onDamaged, partReads);
     this.rows = new RowFetcher(parts, this.partReader, rows);
-    this.blocks = new BlockFetcher(grid, blocks, this.reader, parts, this.partReader, writes);
+    this.blocks = new BlockFetcher(grid, blocks, this.reader, parts, this.partReader, builder);
   }
 
   /** As `StorageEngine.fetch`. */

@@ -11,6 +11,8 @@ export function crowdFilters(kernels: RunKernels): RunKernels {
   const { sortEntries, mergeEntries, probeFilter, probeRuns, searchEntries, passRows } = kernels;
   const crowded: RunKernels = {
     columnEntries: kernels.columnEntries,
+    packEntries: kernels.packEntries,
+    unpackEntries: kernels.unpackEntries,
     sortEntries,
     mergeEntries,
     probeFilter,

@@ -1,5 +1,6 @@
 /** Runs laid out by hand on a file in memory, and what reads them: for tests of cursors and lookups. */
 import { assert } from "../../src/core/assert.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { portableRunKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
@@ -16,7 +17,7 @@ import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
 import { FilterCache } from "../../src/storage/runs/filter-cache.ts";
 import { type RunOptions, runOptions } from "../../src/storage/runs/options.ts";
-import { RunBuilder } from "../../src/storage/runs/run-builder.ts";
+import { RunBuilder, Unsealed } from "../../src/storage/runs/run-builder.ts";
 import { RunWrites } from "../../src/storage/runs/run-writes.ts";
 import { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import { MemoryFile } from "./memory-file.ts";
@@ -44,7 +45,9 @@ export class RunLayout {
   readonly writes: RunWrites;
   readonly options: RunOptions;
   readonly filters: FilterCache;
-  private readonly builder: RunBuilder;
+  readonly builder: RunBuilder;
+  /** Whether the next run is packed. */
+  packs: () => boolean;
   readonly damaged: DamagedBlock[] = [];
   /** Blocks that are wanted of other replicas, if there are any. */
   readonly wanted: DamagedBlock[] = [];
@@ -56,19 +59,33 @@ export class RunLayout {
       kernels,
       repairs,
       filterCacheBytes = 2 ** 30,
-    }: { kernels?: RunKernels; repairs?: boolean; filterCacheBytes?: number } = {},
+      taken = 0,
+    }: { kernels?: RunKernels; repairs?: boolean; filterCacheBytes?: number; taken?: number } = {},
   ) {
     this.file = new MemoryFile(seed);
+    // Plain and packed runs take turns, unless a test says otherwise.
+    let runs = seed;
+    this.packs = () => runs++ % 3 > 0;
     this.grid = new Grid({
       io: this.file,
       file: 1,
       gridAt: 0,
       gridBytes: 0,
-      gridBlocksMax: 1 << 16,
+      gridBlocksMax: taken + (1 << 16),
       cluster,
       extend: null,
       onFatal: (text) => assert(false, text),
     });
+    if (taken > 0) {
+      // The free set pretends that so many addresses are in use.
+      const words = taken / 32;
+      const { freeSet } = this.grid;
+      freeSet.levelMax = levelLatest.gridBlocksMax;
+      assert(
+        freeSet.decode(new Uint32Array(2 * words).fill(0xffff_ffff, 0, words), 0, words),
+        "it fits",
+      );
+    }
     if (repairs === true) {
       const { wanted } = this;
       this.grid.repairs = new RepairQueue(this.grid, {
@@ -101,7 +118,7 @@ export class RunLayout {
     const partReader = new PartReader(this.grid, parts, checksums, (block) =>
       this.damaged.push(block),
     );
-    this.fetcher = new BlockFetcher(this.grid, this.cache, reader, parts, partReader, this.writes);
+    this.fetcher = new BlockFetcher(this.grid, this.cache, reader, parts, partReader, this.builder);
   }
 
   index(id: number, segmentEntries = 32): SortedIndex {
@@ -129,13 +146,16 @@ export class RunLayout {
     kernels.sortEntries(words, 0, entries.length, entryWords, new Uint32Array(words.length));
     const run = index.createRun(level, first, end);
     run.reserve(Math.ceil(entries.length / blockEntries));
+    const to = new Unsealed(run);
+    this.builder.packs = this.packs();
     for (let from = 0; from < entries.length; from += blockEntries) {
       const count = Math.min(blockEntries, entries.length - from);
       const block = words.subarray(from * entryWords, (from + count) * entryWords);
       if (this.writes.free < 2) this.write();
       const slot = this.writes.take();
       this.writes.buffer.words.set(block, this.writes.payloadAt(slot));
-      this.builder.addBlock(run, slot, count, from + count === entries.length, 1);
+      this.builder.addBlock(to, slot, count, from + count === entries.length);
+      while (!this.builder.seal(to, 1)) this.write();
     }
     run.complete = true;
     this.filters.completed(run);

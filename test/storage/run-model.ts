@@ -3,6 +3,7 @@
  * docs/internals/storage.md says it, written down a second time.
  */
 import { indexFormats, type RunConstants } from "../../src/storage/runs/options.ts";
+import { type ModelBlock, nextBlock } from "./sheet-model.ts";
 
 /** Key above row: the order of entries. */
 export type Entry = bigint;
@@ -11,6 +12,8 @@ export interface ModelRun {
   readonly entries: readonly Entry[];
   /** Of all its blocks: how many are written. */
   blocks: number;
+  /** The blocks of the grid that these lie in. */
+  stored: readonly ModelBlock[];
   readonly first: string;
   readonly end: string;
 }
@@ -31,7 +34,26 @@ export class ModelIndex {
   readonly levels: ModelRun[][] = [];
   merges: ModelMerge[] = [];
 
-  constructor(readonly blockEntries: number) {}
+  constructor(
+    readonly blockEntries: number,
+    readonly entryWords: number,
+  ) {}
+
+  /** So many blocks of the run are due. Those that wait for others to share an address are not written yet. */
+  write(run: ModelRun, due: number, packs: boolean): void {
+    const { blockEntries, entryWords } = this;
+    for (;;) {
+      const block = nextBlock(
+        { entries: run.entries, blockEntries, entryWords },
+        run.blocks,
+        due,
+        packs,
+      );
+      if (block === null) return;
+      run.stored = [...run.stored, block];
+      run.blocks += block.sheets;
+    }
+  }
 
   /** In the order of `IndexGroup.runs`. */
   runs(): ModelRun[] {
@@ -69,6 +91,7 @@ export class RunModel {
   cut = "0,0,0";
   cuts = 0;
   mergesDone = 0;
+  packs = false;
   private rowsAtCut = 0;
   private opAtCut = 0;
   private sealing = false;
@@ -79,6 +102,7 @@ export class RunModel {
       (format) =>
         new ModelIndex(
           format.entryWords === 4 ? constants.blockEntriesShort : constants.blockEntriesLong,
+          format.entryWords,
         ),
     );
   }
@@ -113,7 +137,7 @@ export class RunModel {
     let left = allowed;
     for (const [id, index] of this.indexes.entries()) {
       const blocks = Math.min(left, totals[id]!);
-      if (index.sealedRun !== null) index.sealedRun.blocks = blocks;
+      if (index.sealedRun !== null) index.write(index.sealedRun, blocks, this.packs);
       left -= blocks;
     }
     if (allowed < total) return;
@@ -134,7 +158,7 @@ export class RunModel {
       const [rowsSince, opsSince] = [rows - merge.rowsAtStart, op - merge.opAtStart];
       const cuts = 4 ** (merge.level + 1);
       const together = this.allowedBlocks(merge.together, rowsSince, opsSince, cuts);
-      merge.output.blocks = Math.min(total, Math.max(0, together - merge.before));
+      index.write(merge.output, Math.min(total, Math.max(0, together - merge.before)), this.packs);
       if (merge.output.blocks === total) ended.push(merge);
     }
     for (const merge of ended) {
@@ -148,7 +172,13 @@ export class RunModel {
       if (runs.length < 4 || index.merges.some((merge) => merge.level === level)) continue;
       const inputs = runs.slice(0, 4);
       const entries = sorted(inputs.flatMap((run) => run.entries));
-      const output = { entries, blocks: 0, first: inputs[0]!.first, end: inputs[3]!.end };
+      const output = {
+        entries,
+        blocks: 0,
+        stored: [],
+        first: inputs[0]!.first,
+        end: inputs[3]!.end,
+      };
       const others = this.indexes.map((other) => {
         if (other === index) return index.blocksOf(entries.length);
         // What waits for its turn at this level, and what the last turn made.
@@ -171,7 +201,13 @@ export class RunModel {
     const end = `${this.transfers},${this.usedUp},${this.accounts}`;
     for (const index of this.indexes) {
       if (index.active.length > 0) {
-        index.sealedRun = { entries: sorted(index.active), blocks: 0, first: this.cut, end };
+        index.sealedRun = {
+          entries: sorted(index.active),
+          blocks: 0,
+          stored: [],
+          first: this.cut,
+          end,
+        };
       }
       index.active = [];
     }
@@ -185,8 +221,14 @@ export class RunModel {
   copy(): RunModel {
     const model = new RunModel(this.constants);
     Object.assign(model, this, { indexes: model.indexes });
-    for (const [id, index] of this.indexes.entries()) {
-      Object.assign(model.indexes[id]!, structuredClone({ ...index }));
+    // Entries and stored blocks never change, so the copy shares them.
+    for (const [id, { active, sealedRun, levels, merges }] of this.indexes.entries()) {
+      Object.assign(model.indexes[id]!, {
+        active: [...active],
+        sealedRun: sealedRun && { ...sealedRun },
+        levels: levels.map((runs) => [...runs]),
+        merges: merges.map((merge) => ({ ...merge, output: { ...merge.output } })),
+      });
     }
     return model;
   }

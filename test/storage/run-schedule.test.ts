@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { BlockType, blockHeaderWords } from "../../src/storage/format.ts";
+import { sheetsMax } from "../../src/storage/runs/options.ts";
 import { RunWrites } from "../../src/storage/runs/run-writes.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { addresses, type RunLoad, type RunMachine, RunWorld } from "./run-world.ts";
@@ -15,6 +16,7 @@ function load(seed: number, changes: Partial<RunLoad> = {}): RunLoad {
     interval: 8,
     keys: 6,
     ascending: seed % 2 === 0,
+    packsFrom: 30,
     ...changes,
   };
 }
@@ -98,6 +100,30 @@ describe("sorted runs", () => {
       expect(world.damaged).toEqual([]);
     }
     expect(crashes).toBeGreaterThan(sized(2, 8));
+  });
+
+  test("with large blocks, sheets fill a block of the grid, and a start builds the open ones again", () => {
+    const sizes = { cutRows: 2500, rowsMax: 1500, interval: 2, packsFrom: 1 };
+    const large = load(15, {
+      ...sizes,
+      blockEntriesShort: 1000,
+      blockEntriesLong: 1000,
+      keys: 500,
+    });
+    const world = new RunWorld(large, machine(12));
+    let open = 0;
+    for (let op = 1; op <= 44; op += 1) {
+      world.until(op);
+      const merges = world.group.indexes.flatMap((index) => index.merges);
+      if (op % 2 > 0 || !merges.some(({ allowed, output }) => allowed > output.blocks)) continue;
+      open += 1;
+      world.finishCheckpoint();
+      world.crash();
+    }
+    expect(open).toBeGreaterThan(2);
+    const merged = world.group.indexes[0]!.levels[1]![0]!;
+    expect(merged.sheetsEnd(0)).toBeGreaterThan(2);
+    expect(merged.sheetsEnd(0)).toBeLessThan(sheetsMax(1000));
   });
 
   test("reach higher levels, also when ops are larger than cuts", () => {

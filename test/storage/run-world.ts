@@ -34,6 +34,8 @@ export interface RunLoad extends Omit<RunConstants, "origin"> {
   readonly keys: number;
   /** Ids ascend, or are random. */
   readonly ascending: boolean;
+  /** Runs are packed from this op on. Default: never. */
+  readonly packsFrom?: number;
 }
 
 /** What may differ between replicas. */
@@ -143,6 +145,8 @@ export class RunWorld {
   /** The rows and entries of the next op. */
   addOp(): void {
     this.op += 1;
+    this.model.packs = this.op >= (this.load.packsFrom ?? Number.POSITIVE_INFINITY);
+    this.group.builder.packs = this.model.packs;
     const random = new Prng(this.load.seed * 65_537 + this.op);
     // Now and then an op without rows, and some in a row that fill a bar.
     const most = random.chance(0.2) ? 0 : this.load.rowsMax;
@@ -348,8 +352,16 @@ export class RunWorld {
     const total = Math.ceil(expected.entries.length / blockEntries);
     assert(run.blocks === expected.blocks, `${name}: ${run.blocks} of ${expected.blocks} blocks`);
     assert(run.entries === Math.min(run.blocks * blockEntries, expected.entries.length), name);
-    for (let block = this.verified.get(run) ?? 0; block < run.blocks; block += 1) {
-      this.checkBlock(run, block, expected, blockEntries, name);
+    let first = 0;
+    for (const { sheets, payload } of expected.stored) {
+      if (first >= (this.verified.get(run) ?? 0)) {
+        assert(run.sheetsEnd(first) === first + sheets, `${name}: sheets from block ${first}`);
+        const words = this.blockWords(run.refs.address(first)).subarray(blockHeaderWords);
+        assert(bytesOf(words).equals(bytesOf(payload)), `${name}: the payload of block ${first}`);
+        for (let block = first; block < first + sheets; block += 1)
+          this.checkBlock(run, block, expected, blockEntries, name);
+      }
+      first += sheets;
     }
     this.verified.set(run, run.blocks);
     if (!run.filtered) {
@@ -367,36 +379,22 @@ export class RunWorld {
     blockEntries: number,
     name: string,
   ): void {
-    const words = this.blockWords(run.refs.address(block));
     const first = block * blockEntries;
     const count = Math.min(blockEntries, expected.entries.length - first);
     assert(run.entriesIn(block) === count, `${name}: entries in block ${block}`);
     const { entryWords } = run;
     assert(entryWords === indexWords[run.index], name);
-    for (let entry = 0; entry < count; entry += 1) {
-      const at = blockHeaderWords + entry * entryWords;
-      const value = integerAt(words, at, entryWords);
-      assert(value === expected.entries[first + entry], `${name}: entry ${first + entry}`);
-    }
     if (run.filtered) {
+      const words = Uint32Array.from({ length: count * entryWords }, (_, at) => {
+        const entry = expected.entries[first + Math.floor(at / entryWords)]!;
+        return Number(BigInt.asUintN(32, entry >> BigInt(32 * (at % entryWords))));
+      });
       const filterAt = (block % 7) * filterWords;
       const filterBlock = Math.floor(block / 7);
       const written = filterBlock < run.filterRefs.length;
       const filters = written ? this.blockWords(run.filterRefs.address(filterBlock)) : null;
-      checkFilter(
-        this.group,
-        run,
-        block,
-        words,
-        blockHeaderWords,
-        filters,
-        blockHeaderWords + filterAt,
-      );
+      checkFilter(this.group, run, block, words, 0, filters, blockHeaderWords + filterAt);
     }
-    const end = blockHeaderWords + count * entryWords;
-    let rest = 0;
-    for (let word = end; word < words.length; word += 1) rest |= words[word]!;
-    assert(rest === 0, `${name}: the rest of block ${block} is zero`);
     const fence = integerAt(run.fences, block * entryWords, entryWords);
     assert(fence === expected.entries[first], `${name}: fence ${block}`);
     if (block + 1 < run.blocks) return;
@@ -445,9 +443,13 @@ function integerAt(words: Uint32Array, at: number, count: number): bigint {
   return value;
 }
 
-/** Of all blocks of a run. */
+function bytesOf(words: Uint32Array): Buffer {
+  return Buffer.from(words.buffer, words.byteOffset, words.byteLength);
+}
+
+/** Of all blocks of a run in the grid. */
 export function addresses(run: Run): number[] {
   const of = (list: Run["refs"]): number[] =>
     Array.from({ length: list.length }, (_, at) => list.address(at));
-  return [...of(run.refs), ...of(run.filterRefs)];
+  return [...new Set(of(run.refs)), ...of(run.filterRefs)];
 }

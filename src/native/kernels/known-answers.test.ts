@@ -15,13 +15,14 @@ function shaAnswer(): number {
 }
 
 useChecksumImplementation("portable");
-const { buildFilter, sortEntries, mergeEntries } = portableRunKernels;
+const { buildFilter, sortEntries, mergeEntries, packEntries } = portableRunKernels;
 const twins: CheckedKernels = {
   checksum,
   checksumPieces,
   buildFilter,
   sortEntries,
   mergeEntries,
+  packEntries,
   shaAnswer: shaAnswer(),
 };
 

@@ -8,7 +8,13 @@ import { nativeLayout } from "../layout.ts";
 
 export type CheckedKernels = Pick<
   NativeAddon,
-  "buildFilter" | "checksum" | "checksumPieces" | "mergeEntries" | "shaAnswer" | "sortEntries"
+  | "buildFilter"
+  | "checksum"
+  | "checksumPieces"
+  | "mergeEntries"
+  | "packEntries"
+  | "shaAnswer"
+  | "sortEntries"
 >;
 
 const { checksumPiecesMax, entryWordsLong, filterWords } = nativeLayout;
@@ -34,6 +40,8 @@ export function wrongKernel(kernels: CheckedKernels): string | null {
   const cursors = Uint32Array.of(0, half, 0, half, input.length, 0);
   kernels.mergeEntries(output, 0, entries, entryWordsLong, [input, input], cursors);
   if (fold(output, input.length) !== 0x4df3_5dae) return "mergeEntries";
+  const used = kernels.packEntries(output, 0, output.length, input, 0, entries, entryWordsLong);
+  if (fold(output, used) !== 0x9ff4_f0ed) return "packEntries";
   return kernels.shaAnswer === 0xa2f1_07ce ? null : "shaAnswer";
 }
 

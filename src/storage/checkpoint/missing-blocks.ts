@@ -41,7 +41,7 @@ class BlockList {
     seeking: boolean,
     readonly request: (block: number, request: BlockRequest) => void,
     /** The list names this block at the place before, too. */
-    readonly repeats: (block: number) => boolean = () => false,
+    readonly repeats: (block: number) => boolean,
   ) {
     this.high = blocks;
     this.seeking = seeking;
@@ -169,5 +169,11 @@ function tableBlocks(part: AppendPart, seeking: boolean): BlockList {
 }
 
 function runBlocks(part: RunPart, seeking: boolean): BlockList {
-  return new BlockList(part.blocks, seeking, (block, request) => part.requestBlock(block, request));
+  const request = (block: number, into: BlockRequest): void => part.requestBlock(block, into);
+  return new BlockList(
+    part.blocks,
+    seeking,
+    request,
+    (block) => part.run.firstSheet(block) !== block,
+  );
 }

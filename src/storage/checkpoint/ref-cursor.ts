@@ -218,7 +218,7 @@ export class RefCursor {
     for (let part = this.currentRun(); part !== null; part = this.currentRun()) {
       if (this.index < Math.min(part.blocks, part.run.refs.length)) {
         part.requestBlock(this.index, request);
-        this.index += 1;
+        this.index = part.run.sheetsEnd(this.index);
         return true;
       }
       this.nextRun();

@@ -6,16 +6,21 @@
  * A block stays in the cache until the next lookup or read. A caller that uses it later checks `holds` first.
  */
 import { assert } from "../../core/assert.ts";
-import { BlockType, blockHeaderWords, blockWords, refWords } from "../format.ts";
+import type { RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
+import { BlockType, blockWords, partWords, refWords } from "../format.ts";
 import type { BlockCache } from "../grid/block-cache.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import type { CachedReader, CachedSource } from "../grid/cached-reader.ts";
 import type { Grid } from "../grid/grid.ts";
 import { type PartReader, type PartSource, partKey } from "../grid/part-reader.ts";
 import type { Run } from "./run.ts";
+import type { RunBuilder } from "./run-builder.ts";
 import type { RunWrites } from "./run-writes.ts";
 
 export class BlockFetcher {
+  /** They decode what is fetched. */
+  readonly kernels: RunKernels;
+  private readonly writes: RunWrites;
   private readonly ref = new Uint32Array(refWords);
 
   constructor(
@@ -24,8 +29,11 @@ export class BlockFetcher {
     private readonly reader: CachedReader,
     private readonly partCache: BlockCache,
     private readonly partReader: PartReader,
-    private readonly writes: RunWrites,
-  ) {}
+    builder: RunBuilder,
+  ) {
+    this.kernels = builder.kernels;
+    this.writes = builder.writes;
+  }
 
   /** The cache slot of a block of `run`, or −1 if it has to be read from disk. */
   find(run: Run, block: number): number {
@@ -33,7 +41,7 @@ export class BlockFetcher {
     return this.findRef();
   }
 
-  /** As `find`, for a block of filters. They begin at `entriesAt`. */
+  /** As `find`, for a block of filters. They follow its header. */
   findFilters(run: Run, filterBlock: number): number {
     run.filterRefs.copy(filterBlock, this.ref, 0);
     return this.findRef();
@@ -72,13 +80,13 @@ export class BlockFetcher {
     return this.cache.holds(slot, run.refs.address(block));
   }
 
-  /** The memory of a slot's block, and where in it the entries begin. */
+  /** The memory of a slot's block, and where in it the block begins. */
   words(slot: number): Uint32Array {
     return this.cache.piece(slot).words;
   }
 
-  entriesAt(slot: number): number {
-    return this.cache.wordAt(slot) + blockHeaderWords;
+  blockAt(slot: number): number {
+    return this.cache.wordAt(slot);
   }
 
   /** The slot of a part of a block of `run` in the cache of parts, or −1. */
@@ -95,8 +103,9 @@ export class BlockFetcher {
     return this.partCache.piece(slot).words;
   }
 
-  partAt(slot: number): number {
-    return this.partCache.wordAt(slot);
+  /** Where the block would begin in `partWords`, if all of it were there. */
+  blockOfPartAt(slot: number, part: number): number {
+    return this.partCache.wordAt(slot) - part * partWords;
   }
 
   /** Reads parts of blocks that neither `find` nor `findPart` had: see `PartReader.run`. */

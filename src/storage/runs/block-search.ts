@@ -11,20 +11,27 @@
  * affects what is read, never what is found.
  *
  * A walk resumes from its last position. Six-word entries do not align with parts, so a walk reads their blocks whole.
+ *
+ * A sheet stays packed in the caches. The search finds the group that matters, and decodes only that one. A walk that
+ * goes on into the next group decodes twice as many each time.
  */
 
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import { blockHeaderWords, partWords } from "../format.ts";
+import { groupEntries } from "../../native/kernels/sorted-runs/entry-groups.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
+import { BlockShape } from "./block-shape.ts";
 import { compareTo, firstNotBelow, lastNotAbove } from "./entry-search.ts";
-import { entryWordsShort, hasMasks } from "./options.ts";
+import { entryWordsLong, entryWordsShort, hasMasks } from "./options.ts";
 import { maskedKeyHigh, spanPositions, spanRows } from "./row-masks.ts";
 import type { Run } from "./run.ts";
 
 /** `find` needs a read before it can answer. */
 export const missing = -1;
+
+/** Entries of a sheet that are decoded at a time, at most. */
+const decodedMax = 32 * groupEntries;
 
 const noWords = new Uint32Array(0);
 
@@ -41,9 +48,16 @@ export class BlockSearch {
   private target = -1;
   /** Parts that were searched for that row without success. */
   private misses = 0;
-  /** The entries being searched: `viewFirst` up to `viewEnd`, in a cache slot. */
+  private readonly shape = new BlockShape();
+  /** The cache slot of the block or of its `part`, which has the entries from `slotFirst` up to `slotEnd`. */
   private slot = -1;
   private part = -1;
+  private slotFirst = 0;
+  private slotEnd = 0;
+  private slotWords: Uint32Array = noWords;
+  private blockAt = 0;
+  /** The entries being searched: those of the slot, or some of them in `decoded`. */
+  private decoded: Uint32Array = noWords;
   private viewFirst = 0;
   private viewEnd = 0;
   private firstEntryAt = 0;
@@ -54,7 +68,7 @@ export class BlockSearch {
   enter(run: Run, block: number, ascending: boolean): void {
     this.run = run;
     this.block = block;
-    this.count = run.entriesIn(block);
+    this.count = this.shape.locate(run, block).count;
     this.ascending = ascending;
     // The first entry is the fence, which is below any entry sought.
     this.low = ascending ? 1 : 0;
@@ -87,7 +101,7 @@ export class BlockSearch {
     if (!this.holds()) this.lookForBlock(run);
     for (;;) {
       if (this.low === this.high && this.isKnown(this.low)) return this.low;
-      if (!this.reaches() && !this.lookForPart(run, sought)) return missing;
+      if (!this.reaches(this.viewFirst, this.viewEnd) && !this.look(run, sought)) return missing;
       if (ascending) this.narrowUp(run, sought);
       else this.narrowDown(run, sought);
       // Otherwise the search would never end in a block that does not match its fence.
@@ -99,7 +113,7 @@ export class BlockSearch {
   step(sought: Uint32Array): boolean {
     const direction = this.ascending ? 1 : -1;
     const next = this.low + direction;
-    if (next < Math.max(1, this.viewFirst) || next >= this.viewEnd || !this.holds()) return false;
+    if (next < Math.max(1, this.viewFirst) || next >= this.viewEnd || !this.hasView()) return false;
     const { words, at } = this;
     const { entryWords } = this.run!;
     if (compareTo(words, at, sought, entryWords) !== -direction) return false;
@@ -112,7 +126,7 @@ export class BlockSearch {
 
   /** The number of entries in memory from the last one found, in the direction of the walk; 0 if it was evicted. */
   get aheadCount(): number {
-    if (!this.holds()) return 0;
+    if (!this.hasView()) return 0;
     return this.ascending ? this.viewEnd - this.low : this.low - this.viewFirst + 1;
   }
 
@@ -137,8 +151,8 @@ export class BlockSearch {
     return this.ascending && this.low < this.high ? this.high - 1 : this.high;
   }
 
-  private reaches(): boolean {
-    return this.viewFirst <= this.lastOpen && this.firstOpen < this.viewEnd;
+  private reaches(first: number, end: number): boolean {
+    return first <= this.lastOpen && this.firstOpen < end;
   }
 
   private narrowUp(run: Run, sought: Uint32Array): void {
@@ -164,6 +178,11 @@ export class BlockSearch {
     if (place >= first) this.low = place;
   }
 
+  /** Decoded entries are a copy, so they need no slot. */
+  private hasView(): boolean {
+    return this.shape.isPacked ? this.viewEnd > 0 : this.holds();
+  }
+
   private holds(): boolean {
     if (this.slot < 0) return false;
     const { fetcher, run, block, part } = this;
@@ -181,39 +200,73 @@ export class BlockSearch {
 
   private leave(): void {
     this.slot = -1;
+    this.slotEnd = 0;
     this.viewFirst = 0;
     this.viewEnd = 0;
   }
 
   /** The whole block may be in memory: if it is not on disk yet, or had to be read whole. */
   private lookForBlock(run: Run): void {
-    const slot = this.fetcher.find(run, this.block);
-    if (slot < 0) return;
-    this.slot = slot;
-    this.part = -1;
-    this.viewFirst = 0;
-    this.viewEnd = this.count;
-    this.words = this.fetcher.words(slot);
-    this.firstEntryAt = this.fetcher.entriesAt(slot);
+    const { fetcher } = this;
+    const slot = fetcher.find(run, this.block);
+    if (slot >= 0) this.hold(slot, -1, fetcher.words(slot), fetcher.blockAt(slot));
   }
 
   /** Examines the part that probably holds the entry. Returns false if that part has to be read. */
   private lookForPart(run: Run, sought: Uint32Array): boolean {
     if (run.entryWords !== entryWordsShort) return false;
     const { fetcher, block } = this;
-    const part = partOf(this.guess(run, sought));
+    const part = this.shape.partOf(this.guess(run, sought));
     const slot = fetcher.findPart(run, block, part);
     // A walk that comes to the end of a part is likely to go on to the end of the block.
     if (this.slot >= 0 && Math.abs(part - this.part) === 1) this.misses += 1;
     if (slot < 0) return false;
     this.misses += 1;
+    this.hold(slot, part, fetcher.partWords(slot), fetcher.blockOfPartAt(slot, part));
+    return true;
+  }
+
+  private hold(slot: number, part: number, words: Uint32Array, blockAt: number): void {
+    const { shape } = this;
     this.slot = slot;
     this.part = part;
-    this.viewFirst = Math.max(0, entriesBefore(part));
-    this.viewEnd = Math.min(this.count, entriesBefore(part + 1));
-    this.words = fetcher.partWords(slot);
-    this.firstEntryAt = fetcher.partAt(slot) - entriesBefore(part) * entryWordsShort;
+    this.slotFirst = part < 0 ? 0 : shape.firstFrom(part);
+    this.slotEnd = part < 0 ? this.count : shape.endBefore(part + 1);
+    this.slotWords = words;
+    this.blockAt = blockAt;
+    if (shape.isPacked) return;
+    this.viewFirst = this.slotFirst;
+    this.viewEnd = this.slotEnd;
+    this.words = words;
+    this.firstEntryAt = blockAt + shape.plainAt(0);
+  }
+
+  /** Brings entries into view that remain to be examined. Returns false if that needs a read. */
+  private look(run: Run, sought: Uint32Array): boolean {
+    if (!this.reaches(this.slotFirst, this.slotEnd) && !this.lookForPart(run, sought)) return false;
+    if (this.shape.isPacked) this.decode(run, sought);
     return true;
+  }
+
+  private decode({ entryWords }: Run, sought: Uint32Array): void {
+    const { shape, slotWords, blockAt, slotFirst, slotEnd, viewFirst, viewEnd } = this;
+    const lowest = Math.max(this.firstOpen, slotFirst);
+    const highest = Math.min(this.lastOpen, slotEnd - 1);
+    let first = shape.seekGroup(slotWords, blockAt, lowest, highest, sought, 0, 0);
+    let end = first + groupEntries;
+    const size = Math.min(
+      2 * Math.ceil((viewEnd - viewFirst) / groupEntries) * groupEntries,
+      decodedMax,
+    );
+    if (size > 0 && this.ascending && first <= viewEnd) end = first + size;
+    if (size > 0 && !this.ascending && end >= viewFirst) first = Math.max(slotFirst, end - size);
+    end = Math.min(end, slotEnd);
+    if (this.decoded.length === 0) this.decoded = new Uint32Array(decodedMax * entryWordsLong);
+    shape.copy(this.fetcher.kernels, slotWords, blockAt, first, end, this.decoded, 0);
+    this.viewFirst = first;
+    this.viewEnd = end;
+    this.words = this.decoded;
+    this.firstEntryAt = -first * entryWords;
   }
 
   private guess(run: Run, sought: Uint32Array): number {
@@ -234,7 +287,7 @@ export class BlockSearch {
       first = Math.max(first, guess - slack);
       last = Math.min(last, guess + slack);
     }
-    requestEntries(request, first, last);
+    this.shape.request(request, first, last);
   }
 }
 
@@ -242,31 +295,18 @@ export class BlockSearch {
 export function requestLikely(
   request: PartRequest,
   fetcher: BlockFetcher,
+  shape: BlockShape,
   run: Run,
   block: number,
   sought: Uint32Array,
 ): boolean {
+  shape.locate(run, block);
   const guess = guessEntry(run, block, sought);
-  if (fetcher.findPart(run, block, partOf(guess)) >= 0) return false;
+  if (fetcher.findPart(run, block, shape.partOf(guess)) >= 0) return false;
   requestBlock(request, run, block);
   const slack = slackOf(run);
-  const last = run.entriesIn(block) - 1;
-  requestEntries(request, Math.max(0, guess - slack), Math.min(last, guess + slack));
+  shape.request(request, Math.max(0, guess - slack), Math.min(shape.count - 1, guess + slack));
   return true;
-}
-
-function requestEntries(request: PartRequest, first: number, last: number): void {
-  request.wordFirst = blockHeaderWords + first * entryWordsShort;
-  request.wordEnd = blockHeaderWords + (last + 1) * entryWordsShort;
-}
-
-/** Entries of four words end where parts do. */
-function entriesBefore(part: number): number {
-  return (part * partWords - blockHeaderWords) / entryWordsShort;
-}
-
-function partOf(entry: number): number {
-  return Math.floor((blockHeaderWords + entry * entryWordsShort) / partWords);
 }
 
 /** The typical distance of evenly spread entries from their expected positions. */

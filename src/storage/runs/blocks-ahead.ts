@@ -15,7 +15,7 @@ import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildOutputsMax } from "../../native/kernels/sorted-runs/build-task.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { Run } from "./run.ts";
-import type { RunBuilder } from "./run-builder.ts";
+import { type RunBuilder, Unsealed } from "./run-builder.ts";
 import { SideTask } from "./side-task.ts";
 
 /** The source of the entries that blocks are built from. */
@@ -26,11 +26,11 @@ export interface BlockInputs {
   moveOn(task: BuildTask): void;
 }
 
-/** Free slots that a block takes at most: its own, and one for filters. */
+/** Free slots that a block needs at a time: its own, and one for sheets or filters. */
 const slotsPerBlock = 2;
 
 export class BlocksAhead {
-  private run: Run | null = null;
+  private to: Unsealed | null = null;
   private inputs: BlockInputs | null = null;
   /** Entries that the run will have. */
   private entries = 0;
@@ -54,8 +54,8 @@ export class BlocksAhead {
 
   /** Starts building the blocks of `run`, which will have `entries` entries. */
   begin(run: Run, entries: number, inputs: BlockInputs): void {
-    assert(this.run === null, "a run at a time");
-    this.run = run;
+    assert(this.to === null, "a run at a time");
+    this.to = new Unsealed(run);
     this.entries = entries;
     this.inputs = inputs;
     run.reserve(Math.ceil(entries / run.blockEntries));
@@ -63,52 +63,51 @@ export class BlocksAhead {
 
   /** All blocks were taken. */
   end(): void {
-    assert(this.run?.entries === this.entries, "built to the end");
+    assert(this.to?.run.entries === this.entries, "built to the end");
     assert(this.built.length === 0 && !this.side.busy, "and nothing beyond it");
-    this.run = null;
+    this.to = null;
     this.inputs = null;
   }
 
   /** Builds the run's blocks up to number `wanted`, as far as inputs and memory allow. */
   buildAhead(wanted: number): void {
-    const { run } = this;
-    if (run === null || this.grid.computeIo === null || this.side.busy) return;
-    const missing = wanted - run.blocks - this.built.length;
+    const { to } = this;
+    if (to === null || this.grid.computeIo === null || this.side.busy) return;
+    const missing = wanted - to.given - this.built.length;
     if (missing <= 0) return;
     const { writes } = this.builder;
     const room = Math.min(writes.slots / 2 - writes.taken, writes.free - slotsPerBlock);
-    if (room >= 1) this.start(run, Math.min(missing, Math.floor(room)));
+    if (room >= 1) this.start(to, Math.min(missing, Math.floor(room)));
   }
 
-  /**
-   * Adds the next block to the run. Returns false if the block is not ready.
-   * @param due - The op waits for all blocks of the run up to this one.
-   */
-  take(due: number, op: number): boolean {
-    const { run, builder } = this;
-    assert(run !== null && run.blocks < due, "a block is due");
+  /** Gives the builder the run's blocks up to number `due`. Returns false if that has to wait; call it again then. */
+  takeUpTo(due: number, op: number): boolean {
+    const { to, builder, built } = this;
+    assert(to !== null, "a run is being built");
     const { writes } = builder;
-    if (this.built.length === 0) {
-      if (this.side.busy || writes.free < slotsPerBlock) return false;
-      const room = this.grid.computeIo === null ? 1 : writes.free - 1;
-      if (!this.start(run, Math.min(due - run.blocks, room))) return false;
-      if (this.built.length === 0) return false;
+    const { blockEntries } = to.run;
+    const hasThread = this.grid.computeIo !== null;
+    while (builder.seal(to, op)) {
+      if (to.given >= due) return true;
+      if (built.length === 0) {
+        if (this.side.busy || writes.free < slotsPerBlock) return false;
+        const room = hasThread ? writes.free - 1 : 1;
+        if (!this.start(to, Math.min(due - to.given, room)) || built.length === 0) return false;
+      }
+      const left = this.entries - to.given * blockEntries;
+      const count = Math.min(left, blockEntries);
+      builder.addBlock(to, built.shift()!, count, count === left, hasThread);
     }
-    if (writes.free === 0) return false;
-    const left = this.entries - run.entries;
-    const count = Math.min(left, run.blockEntries);
-    const filterBuilt = this.grid.computeIo !== null;
-    builder.addBlock(run, this.built.shift()!, count, count === left, op, filterBuilt);
-    return true;
+    return false;
   }
 
   /** Starts building up to `count` blocks. Returns false if the inputs are not in memory or their filters have no room. */
-  private start(run: Run, count: number): boolean {
+  private start({ run, given }: Unsealed, count: number): boolean {
     const { inputs, grid, builder } = this;
     const { task } = this.side;
     const { writes, filterSeed } = builder;
     assert(inputs !== null, "a run is built of something");
-    const first = run.blocks + this.built.length;
+    const first = given + this.built.length;
     const filtered = run.filtered && grid.computeIo !== null;
     const room = filtered ? builder.filterRoom(run, first) : count;
     if (room === 0) return false;

@@ -2,8 +2,6 @@
  * Searches sorted entries from a walk's last position, with doubling steps and then a binary search. Moving to the next
  * entry costs one comparison. A longer move costs the logarithm of its length.
  */
-import { u128Compare } from "../../core/u128.ts";
-import { entryKeyAt, entryWordsLong } from "../../native/kernels/sorted-runs/run-kernels.ts";
 
 /** Compares the entry at words[at] with the one at entry[0]: −1, 0 or 1. */
 export function compareTo(
@@ -89,24 +87,4 @@ export function lastNotAbove(
     else high = middle - 1;
   }
   return low;
-}
-
-/** The index of the entry with the id at ids[idAt], among `count` sorted ones at words[at]; or −1. */
-export function findId(
-  words: Uint32Array,
-  at: number,
-  count: number,
-  ids: Uint32Array,
-  idAt: number,
-): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const difference = u128Compare(words, at + middle * entryWordsLong + entryKeyAt, ids, idAt);
-    if (difference === 0) return middle;
-    if (difference < 0) low = middle + 1;
-    else high = middle;
-  }
-  return -1;
 }

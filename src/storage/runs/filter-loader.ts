@@ -4,9 +4,9 @@
  */
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, type RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
-import { blockHeaderWords } from "../format.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { DamagedBlock } from "../options.ts";
+import { BlockShape } from "./block-shape.ts";
 import type { IndexesState, RunPart } from "./index-state.ts";
 import { blockFilters } from "./options.ts";
 import type { RunBuilder } from "./run-builder.ts";
@@ -42,7 +42,7 @@ export class FilterLoader implements BlockSource {
       request.tag = this.part;
       if (this.block < part.blocks) {
         part.requestBlock(this.block, request);
-        this.block += 1;
+        this.block = part.run.sheetsEnd(this.block);
         return true;
       }
     }
@@ -54,10 +54,16 @@ export class FilterLoader implements BlockSource {
     assert(part !== undefined, "a request's tag is the position of its run");
     const { run } = part;
     const { kernels, builder } = this;
-    const filterAt = builder.filterAt(run, request.first);
-    const ids = at + blockHeaderWords + entryKeyAt;
+    const { entryWords } = run;
     const seed = builder.filterSeed;
-    kernels.buildFilter(run.newFilters, filterAt, words, ids, run.entryWords, request.count, seed);
+    const shape = new BlockShape();
+    const entries = new Uint32Array(run.blockEntries * entryWords);
+    for (let block = request.first; block < run.sheetsEnd(request.first); block += 1) {
+      const { count } = shape.locate(run, block);
+      shape.copy(kernels, words, at, 0, count, entries, 0);
+      const filterAt = builder.filterAt(run, block);
+      kernels.buildFilter(run.newFilters, filterAt, entries, entryKeyAt, entryWords, count, seed);
+    }
   }
 
   damaged(_request: BlockRequest, block: DamagedBlock): void {

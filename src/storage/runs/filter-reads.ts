@@ -111,7 +111,7 @@ export class FilterReads implements CachedSource {
       const candidate = chosen.head[group]!;
       const slot = fetcher.findFilters(this.runOf(candidate), this.filterBlockOf(candidate));
       if (slot >= 0) {
-        this.keep(candidate, fetcher.words(slot), fetcher.entriesAt(slot));
+        this.keep(candidate, fetcher.words(slot), fetcher.blockAt(slot) + blockHeaderWords);
       } else {
         this.pending[this.pendingCount] = candidate;
         this.pendingCount += 1;

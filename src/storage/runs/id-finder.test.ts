@@ -179,9 +179,10 @@ describe("ids of long blocks", () => {
 });
 
 describe("one lookup", () => {
-  /** Two runs of ids 0 … 999 and 1000 … 1999 in blocks of ten, all on disk. */
+  /** Two runs of ids 0 … 999 and 1000 … 1999 in plain blocks of ten, all on disk. */
   function twoRuns(repairs: boolean): { layout: RunLayout; index: SortedIndex } {
     const layout = new RunLayout(1, 10, { repairs });
+    layout.packs = () => false;
     const index = layout.index(IndexId.ids);
     for (const first of [0, 1000]) {
       const entries: Entry[] = [];

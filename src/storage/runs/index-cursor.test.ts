@@ -286,9 +286,10 @@ describe("a walk", () => {
   });
 
   test.each([true, false])(
-    "steps through a block without its fences, ascending: %s",
+    "steps through a plain block without its fences, ascending: %s",
     (ascending) => {
       const layout = new RunLayout(1, 200);
+      layout.packs = () => false;
       const index = laySteadily(layout, 1);
       const cursor = new IndexCursor(layout.fetcher);
       cursor.open(index, key(5), 0, ascending, 100);
@@ -381,6 +382,7 @@ describe("a walk", () => {
 
   test("does not serve another block that its slot has by then", () => {
     const layout = new RunLayout(1, 10);
+    layout.packs = () => false;
     const index = laySteadily(layout, 2);
     const cursor = new IndexCursor(layout.fetcher);
     const other = new IndexCursor(layout.fetcher);

@@ -200,7 +200,7 @@ export class IndexGroup {
         entries: complete.reduce((sum, run) => sum + run.entries, 0),
         runs: complete.length,
         merges: index.merges.length,
-        blocks: runs.reduce((sum, run) => sum + run.blocks + run.filterRefs.length, 0),
+        blocks: runs.reduce((sum, run) => sum + run.gridBlocks, 0),
       };
     });
   }
@@ -211,7 +211,7 @@ export class IndexGroup {
 
   /**
    * Op `op` ends, with all its rows and entries added: decides what is due. Returns how many blocks
-   * that takes; `advance` writes them.
+   * that takes at most; `advance` writes them.
    */
   endOp(op: number): number {
     assert(!this.rebuilding, "entries were added again before the first op");
@@ -309,7 +309,7 @@ export class IndexGroup {
     for (let id = 0; id < this.indexes.length; id += 1) {
       const { merges } = this.indexes[id]!;
       for (let at = 0; at < merges.length; at += 1) {
-        if (!this.merge(merges[at]!)) return false;
+        if (!merges[at]!.advance(this.op)) return false;
       }
     }
     this.completeSealed();
@@ -336,20 +336,10 @@ export class IndexGroup {
     let allowed = this.sealedAllowed;
     for (let id = 0; id < this.indexes.length && allowed > 0; id += 1) {
       const index = this.indexes[id]!;
-      const { sealedRun } = index;
-      if (sealedRun === null) continue;
+      if (index.sealedRun === null) continue;
       const end = Math.min(allowed, index.sealedBlocks);
       allowed -= end;
-      while (sealedRun.blocks < end) {
-        if (!index.stepSealed(end, this.op)) return false;
-      }
-    }
-    return true;
-  }
-
-  private merge(merge: RunMerge): boolean {
-    while (merge.output.blocks < merge.allowed) {
-      if (!merge.step(this.op)) return false;
+      if (!index.writeSealed(end, this.op)) return false;
     }
     return true;
   }
@@ -395,7 +385,7 @@ export class IndexGroup {
 
   private createInput(): MergeInput {
     const { grid, writes, mergeReads, onDamaged } = this;
-    return new MergeInput(grid, writes, mergeReads, onDamaged, this.arrived);
+    return new MergeInput(grid, writes, this.options.kernels, mergeReads, onDamaged, this.arrived);
   }
 
   private cutAll(): void {
@@ -408,7 +398,7 @@ export class IndexGroup {
   }
 }
 
-/** Blocks, those of filters included, that bring the run to `blocks` of `total`. */
+/** Blocks, those of filters included, that bring the run to `blocks` of `total` if none shares an address. */
 function blocksToAdd(run: Run, blocks: number, total: number): number {
   if (blocks <= run.blocks) return 0;
   return blocksWithFilters(blocks, total, run.filtered) - run.blocks - run.filterRefs.length;

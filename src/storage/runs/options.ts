@@ -96,6 +96,14 @@ export const levelRuns = dataFormat.levelRuns;
 /** Filters in a block of filters. */
 export const blockFilters = dataFormat.blockFilters;
 
+/** No block of the grid has more sheets (block-shape.ts). */
+export const sheetsLimit = 16;
+
+/** Small blocks get few sheets, so that the runs of tests still take several blocks of the grid. */
+export function sheetsMax(blockEntries: number): number {
+  return Math.min(sheetsLimit, 3 + Math.floor(blockEntries / 128));
+}
+
 /** A merge or a cut may use this share of the time until its output is needed: three quarters. */
 export const paceNumerator = dataFormat.paceNumerator;
 export const paceDenominator = dataFormat.paceDenominator;

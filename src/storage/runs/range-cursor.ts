@@ -12,11 +12,12 @@
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+import { groupEntries } from "../../native/kernels/sorted-runs/entry-groups.ts";
 import { entryKeyAt } from "../../native/kernels/sorted-runs/run-kernels.ts";
-import { blockHeaderWords } from "../format.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import type { CachedSource } from "../grid/cached-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
+import { BlockShape } from "./block-shape.ts";
 import type { EntryBuffer } from "./entry-buffer.ts";
 import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { unread } from "./index-cursor.ts";
@@ -38,9 +39,10 @@ class Source {
   end = 0;
   /** Null if the source is in memory as a whole. */
   run: Run | null = null;
-  /** Where the run's next window begins: in this block, after at least so many entries of the walk. */
+  /** Where the run's next window begins: in this block, after so many entries of the walk, or 0 if that is unknown. */
   block = 0;
   place = 0;
+  readonly shape = new BlockShape();
   readonly window = new Uint32Array(windowEntries * entryWords);
 
   constructor() {
@@ -107,17 +109,17 @@ export class RangeCursor implements CachedSource {
   }
 
   private addSorted(words: Uint32Array, count: number): void {
-    const place = this.passed(words, 0, count, 0);
+    const place = this.passed(words, 0, count);
     if (place === count) return;
     const source = this.addSource();
     source.run = null;
     this.offer(source, words, place, count);
   }
 
-  /** How many of the `count` entries at words[at] come before `first` in the walk. It is `known` or more. */
-  private passed(words: Uint32Array, at: number, count: number, known: number): number {
-    if (this.step > 0) return firstNotBelow(words, at, count, known, this.first, entryWords);
-    return count - 1 - lastNotAbove(words, at, count - 1 - known, this.first, entryWords);
+  /** How many of the `count` entries at words[at] come before `first` in the walk. */
+  private passed(words: Uint32Array, at: number, count: number): number {
+    if (this.step > 0) return firstNotBelow(words, at, count, 0, this.first, entryWords);
+    return count - 1 - lastNotAbove(words, at, count - 1, this.first, entryWords);
   }
 
   /** The source goes on with the `count` entries of `words`, of which the walk has `passed` some. */
@@ -170,26 +172,40 @@ export class RangeCursor implements CachedSource {
         this.waiting.push(source);
         return;
       }
-      if (this.copyWindow(source, run, fetcher.words(slot), fetcher.entriesAt(slot))) return;
+      if (this.copyWindow(source, run, fetcher.words(slot), fetcher.blockAt(slot))) return;
     }
   }
 
-  /** Copies from the source's block, at words[at]. Returns false if all its entries are before `first`. */
-  private copyWindow(source: Source, run: Run, words: Uint32Array, at: number): boolean {
-    const entries = run.entriesIn(source.block);
-    const place = this.passed(words, at, entries, source.place);
-    const count = Math.min(windowEntries, entries - place);
+  /** Copies from the source's block, at words[blockAt …). Returns false if all its entries are before `first`. */
+  private copyWindow(source: Source, run: Run, words: Uint32Array, blockAt: number): boolean {
+    const { step } = this;
+    const { shape, window } = source;
+    const entries = shape.locate(run, source.block).count;
+    const place = this.windowPlace(source, words, blockAt);
+    // A window of a sheet begins with a group. Only the block's last group may be short.
+    const reach = step > 0 ? place + windowEntries : entries - place - windowEntries;
+    const first = step > 0 ? place : Math.max(0, Math.ceil(reach / groupEntries) * groupEntries);
+    const end = step > 0 ? Math.min(entries, reach) : entries - place;
+    const count = Math.max(0, end - first);
     source.place = place + count;
     if (source.place === entries) {
-      source.block += this.step;
+      source.block += step;
       source.place = 0;
     }
-    if (count === 0) return false;
-    const { window } = source;
-    const from = at + (this.step > 0 ? place : entries - place - count) * entryWords;
-    for (let word = 0; word < count * entryWords; word += 1) window[word] = words[from + word]!;
-    this.offer(source, window, 0, count);
+    shape.copy(this.fetcher.kernels, words, blockAt, first, end, window, 0);
+    const passed = this.passed(window, 0, count);
+    if (passed === count) return false;
+    this.offer(source, window, passed, count);
     return true;
+  }
+
+  /** How many entries of the walk in the source's block come before its next window. A few more may be before `first`. */
+  private windowPlace({ shape, place }: Source, words: Uint32Array, blockAt: number): number {
+    if (place > 0) return place;
+    const { count } = shape;
+    if (!shape.isPacked) return this.passed(words, blockAt + shape.plainAt(0), count);
+    const first = shape.seekGroup(words, blockAt, 0, count - 1, this.first, 0, 0);
+    return this.step > 0 ? first : Math.max(0, count - first - groupEntries);
   }
 
   /**
@@ -231,7 +247,7 @@ export class RangeCursor implements CachedSource {
     const source = reading[place]!;
     reading[place] = reading[reading.length - 1]!;
     reading.pop();
-    if (!this.copyWindow(source, source.run!, words, at + blockHeaderWords)) {
+    if (!this.copyWindow(source, source.run!, words, at)) {
       this.waiting.push(source);
     }
   }

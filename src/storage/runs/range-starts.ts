@@ -60,8 +60,9 @@ export class RangeStarts implements CachedSource {
   received(): void {}
 
   private has(run: Run, block: number): boolean {
+    const address = run.refs.address(block);
     for (let index = 0; index < this.runs.length; index += 1)
-      if (this.runs[index] === run && this.blocks[index] === block) return true;
+      if (this.runs[index]!.refs.address(this.blocks[index]!) === address) return true;
     return false;
   }
 }

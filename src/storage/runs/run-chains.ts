@@ -7,6 +7,7 @@ import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { Chain } from "../grid/chain.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { RunEntry } from "./index-manifest.ts";
+import { sheetsLimit } from "./options.ts";
 import { decodeRunMetadata } from "./run-metadata.ts";
 
 export class RunChains implements BlockSource {
@@ -22,7 +23,7 @@ export class RunChains implements BlockSource {
     onDamaged: (block: DamagedBlock) => void,
   ) {
     const fits = ({ part, blocks }: RunEntry): boolean =>
-      part.blocks + part.filterBlocks + blocks <= blocksMax;
+      part.blocks / sheetsLimit + part.filterBlocks + blocks <= blocksMax;
     this.prepared = entries.every(fits);
     if (!this.prepared) return;
     for (const [index, { part, length, blocks, head }] of entries.entries()) {

@@ -30,7 +30,7 @@ export class RunMerge implements BlockInputs {
   /** Like `blockAt` and `entryAt`, but after all built blocks: where the next task begins. */
   private readonly builtBlockAt: Uint32Array;
   private readonly builtEntryAt: Uint32Array;
-  /** Those of the blocks that are built and not taken: per block, block and entry of each input. */
+  /** Those of the blocks that are built and not in the output yet: per block, block and entry of each input. */
   private readonly places: number[] = [];
 
   constructor(
@@ -97,17 +97,21 @@ export class RunMerge implements BlockInputs {
     this.ahead?.buildAhead(wanted);
   }
 
-  /** Writes the next output block. Returns false if the block is not ready. */
-  step(op: number): boolean {
-    const { ahead, places } = this;
+  /** Writes the output as far as it is allowed. Returns false if that has to wait. */
+  advance(op: number): boolean {
+    const { ahead, places, output, inputs } = this;
+    if (this.allowed === 0) return true;
     assert(ahead !== null, "a merge that has begun");
-    if (!ahead.take(this.allowed, op)) return false;
-    for (let input = 0; input < this.inputs.length; input += 1) {
-      this.blockAt[input] = places[2 * input]!;
-      this.entryAt[input] = places[2 * input + 1]!;
+    const before = output.blocks;
+    const isDone = ahead.takeUpTo(this.allowed, op);
+    const passed = 2 * inputs.length * (output.blocks - before);
+    if (passed === 0) return isDone;
+    for (let input = 0, at = passed - 2 * inputs.length; at < passed; input += 1, at += 2) {
+      this.blockAt[input] = places[at]!;
+      this.entryAt[input] = places[at + 1]!;
     }
-    places.splice(0, 2 * this.inputs.length);
-    return true;
+    places.splice(0, passed);
+    return isDone;
   }
 
   /** For `BlocksAhead`: all that is in memory of the inputs. */

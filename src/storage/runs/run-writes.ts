@@ -99,6 +99,7 @@ export class RunWrites implements GridClient {
     first: number,
     count: number,
     usedWords: number,
+    omitted = 0,
   ): number {
     const wordAt = slot * blockWords;
     const payloadAt = wordAt + blockHeaderWords;
@@ -115,6 +116,7 @@ export class RunWrites implements GridClient {
       first,
       count,
       usedWords * 4,
+      omitted,
     );
     this.addresses[slot] = address;
     this.taken -= 1;

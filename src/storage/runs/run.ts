@@ -7,6 +7,8 @@
  * checkpoint stores them in a chain of blocks. In an index of ids each block has a filter. Filters are stored seven to
  * a block of their own, and filter-cache.ts keeps some in memory.
  *
+ * Several of its blocks may be *sheets* in one block of the grid, and then have the same reference (block-shape.ts).
+ *
  * A run under construction has the same shape: blocks are added at its end (run-builder.ts).
  */
 
@@ -81,6 +83,29 @@ export class Run {
     return this.entries - block * this.blockEntries;
   }
 
+  /** The first block that lies in the same block of the grid as this one. */
+  firstSheet(block: number): number {
+    const address = this.refs.address(block);
+    let first = block;
+    while (first > 0 && this.refs.address(first - 1) === address) first -= 1;
+    return first;
+  }
+
+  /** The first block after this one that lies in another block of the grid, or `blocks`. */
+  sheetsEnd(block: number): number {
+    const address = this.refs.address(block);
+    let end = block + 1;
+    while (end < this.blocks && this.refs.address(end) === address) end += 1;
+    return end;
+  }
+
+  /** The blocks of the grid that entries and filters take. */
+  get gridBlocks(): number {
+    let count = this.filterRefs.length;
+    for (let block = 0; block < this.blocks; block = this.sheetsEnd(block)) count += 1;
+    return count;
+  }
+
   /** First block whose first entry is above the entry at key[keyAt]; 0 … blocks. */
   fenceAbove(key: Uint32Array, keyAt: number): number {
     let low = 0;
@@ -114,7 +139,7 @@ export class Run {
   /** Releases the run's blocks. Its metadata stays, because a checkpoint that was frozen earlier may still write it. */
   release(grid: Grid): void {
     this.released = true;
-    for (let block = 0; block < this.refs.length; block += 1) {
+    for (let block = 0; block < this.blocks; block = this.sheetsEnd(block)) {
       grid.freeSet.release(this.refs.address(block));
     }
     for (let block = 0; block < this.filterRefs.length; block += 1) {

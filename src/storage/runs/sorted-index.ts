@@ -228,13 +228,10 @@ export class SortedIndex implements BlockInputs {
     this.sealedAhead?.buildAhead(Math.min(wanted, this.sealedBlocks));
   }
 
-  /**
-   * Writes the next block of the sealed generation, of which `due` blocks are due now. Returns false if the block is
-   * not ready.
-   */
-  stepSealed(due: number, op: number): boolean {
+  /** Writes the sealed generation until `due` blocks of it are taken. Returns false if that has to wait. */
+  writeSealed(due: number, op: number): boolean {
     assert(this.sealedAhead !== null, "a generation is being written");
-    return this.sealedAhead.take(due, op);
+    return this.sealedAhead.takeUpTo(due, op);
   }
 
   /** For `BlocksAhead`: the sealed entries that are in no block yet. */

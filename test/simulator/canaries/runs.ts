@@ -33,6 +33,8 @@ function withKernels(kernels: RunKernels, others: Partial<RunKernels>): RunKerne
     probeRuns: others.probeRuns ?? kernels.probeRuns,
     searchEntries: others.searchEntries ?? kernels.searchEntries,
     passRows: others.passRows ?? kernels.passRows,
+    packEntries: others.packEntries ?? kernels.packEntries,
+    unpackEntries: others.unpackEntries ?? kernels.unpackEntries,
   };
 }
 
@@ -89,11 +91,12 @@ const youngestFirst: Canary = {
   install({ storage }) {
     const builder = storage.indexes.group.builder;
     const addBlock = builder.addBlock.bind(builder);
-    builder.addBlock = (run, slot, count, ...rest) => {
+    builder.addBlock = (to, slot, count, ...rest) => {
+      const { run } = to;
       const { buffer } = builder.writes;
       const at = builder.writes.payloadAt(slot);
       if (run.level > 0) reverseRows(buffer.words, at, count, run.entryWords);
-      addBlock(run, slot, count, ...rest);
+      addBlock(to, slot, count, ...rest);
     };
   },
 };

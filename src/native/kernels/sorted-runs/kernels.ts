@@ -4,6 +4,7 @@
  */
 import { loadAddon } from "../../addon.ts";
 import { columnEntriesPortable } from "./column-entries.ts";
+import { packEntriesPortable, unpackEntriesPortable } from "./entry-groups.ts";
 import { buildFilterPortable, probeFilterPortable } from "./filter.ts";
 import { mergeEntriesPortable } from "./merge-entries.ts";
 import { passRowsPortable } from "./pass-rows.ts";
@@ -21,6 +22,8 @@ export const portableRunKernels: RunKernels = {
   probeRuns: probeRunsPortable,
   searchEntries: searchEntriesPortable,
   passRows: passRowsPortable,
+  packEntries: packEntriesPortable,
+  unpackEntries: unpackEntriesPortable,
 };
 
 /** The kernels to use. */

@@ -164,4 +164,32 @@ export interface RunKernels {
     bWords: number,
     ascending: boolean,
   ): number;
+
+  /**
+   * Encodes `count` entries in groups (entry-groups.ts), from code[codeAt] on. Returns the words used, or −1 if `room`
+   * words are too few. Their content is then undefined.
+   */
+  packEntries(
+    code: Uint32Array,
+    codeAt: number,
+    room: number,
+    entries: Uint32Array,
+    at: number,
+    count: number,
+    entryWords: number,
+  ): number;
+
+  /**
+   * Decodes `count` entries, from the group at code[codeAt] on. Returns false if the `room` words there do not begin with
+   * such groups. The entries are then undefined.
+   */
+  unpackEntries(
+    code: Uint32Array,
+    codeAt: number,
+    room: number,
+    entries: Uint32Array,
+    at: number,
+    count: number,
+    entryWords: number,
+  ): boolean;
 }
