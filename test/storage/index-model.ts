@@ -11,6 +11,7 @@ import { filterWords } from "../../src/native/kernels/sorted-runs/run-kernels.ts
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
+import { BlockShape } from "../../src/storage/runs/block-shape.ts";
 import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
@@ -219,11 +220,22 @@ export function checkRuns(engine: StorageEngine, file: MemoryFile, rows: Indexed
     filterBlocks.set(run.filterRefs.address(block), words.slice(at, at + count * filterWords));
   });
   const counts = new Map<Run, number>();
-  readRuns(engine, file, "refs", (run, block, words, at) => {
+  readRuns(engine, file, "refs", (run, block, stored, payloadAt) => {
     const index = group.indexes[run.index]!;
+    const shape = new BlockShape().locate(run, block);
+    const words = new Uint32Array(shape.count * run.entryWords);
+    shape.copy(
+      group.options.kernels,
+      stored,
+      payloadAt - blockHeaderWords,
+      0,
+      shape.count,
+      words,
+      0,
+    );
     let before: number[] = [];
     for (let entry = 0; entry < run.entriesIn(block); entry += 1) {
-      const entryAt = at + entry * run.entryWords;
+      const entryAt = entry * run.entryWords;
       const found = Array.from(words.subarray(entryAt, entryAt + run.entryWords));
       for (const single of spell(index, found)) {
         checkEntry(index, rows, run, single);
@@ -236,10 +248,10 @@ export function checkRuns(engine: StorageEngine, file: MemoryFile, rows: Indexed
       const filterBlock = Math.floor(block / blockFilters);
       const written = filterBlock < run.filterRefs.length;
       const filters = written ? filterBlocks.get(run.filterRefs.address(filterBlock))! : null;
-      checkFilter(group, run, block, words, at, filters, (block % blockFilters) * filterWords);
+      checkFilter(group, run, block, words, 0, filters, (block % blockFilters) * filterWords);
     }
-    assert(run.compareFence(block, words, at) === 0, "a fence is the first entry of its block");
-    const lastAt = at + (run.entriesIn(block) - 1) * run.entryWords;
+    assert(run.compareFence(block, words, 0) === 0, "a fence is the first entry of its block");
+    const lastAt = (run.entriesIn(block) - 1) * run.entryWords;
     const order = run.compareFence(block + 1, words, lastAt);
     assert(block + 1 === run.blocks ? order === 0 : order > 0, "blocks are in order");
   });
