@@ -61,9 +61,11 @@ napi_value call_pack_rows(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
-template <bool writes>
+enum class Kernel { write_differences, read_differences, write_bytes, read_bytes };
+
+template <Kernel kernel>
 napi_value call_differences(napi_env env, napi_callback_info info) {
-  Arguments<6> arguments;
+  Arguments<kernel == Kernel::write_bytes ? 7 : 6> arguments;
   Words code;
   Words rows;
   size_t code_at;
@@ -83,12 +85,24 @@ napi_value call_differences(napi_env env, napi_callback_info info) {
   if (overlap(code.base + code_at, room, rows.base + at, count * packed_row_words)) {
     return throw_range_error(env, "what is written overlaps what is read");
   }
-  if constexpr (writes) {
+  if constexpr (kernel == Kernel::write_differences) {
     const int64_t used = write_differences(code.base + code_at, room, rows.base + at, count);
     return make_number(env, static_cast<int32_t>(used));
+  } else if constexpr (kernel == Kernel::write_bytes) {
+    Words progress;
+    if (!read_words(env, arguments.values[6], &progress)) {
+      return throw_type_error(env, "writeByteDifferences(code, codeAt, room, rows, at, count, progress)");
+    }
+    if (progress.length != progress_words || progress.base[0] > count ||
+        size_t{progress.base[1]} + end_bytes > 4 * room) {
+      return throw_range_error(env, "the progress is not that of this group");
+    }
+    const size_t used =
+        write_byte_differences(code.base + code_at, room, rows.base + at, count, progress.base);
+    return make_number(env, static_cast<int32_t>(used));
   } else {
-    const bool sound = read_differences(code.base + code_at, room, rows.base + at, count);
-    return Napi::Boolean::New(env, sound);
+    const auto read = kernel == Kernel::read_bytes ? read_byte_differences : read_differences;
+    return Napi::Boolean::New(env, read(code.base + code_at, room, rows.base + at, count));
   }
 }
 
@@ -97,8 +111,10 @@ napi_value call_differences(napi_env env, napi_callback_info info) {
 void export_rows(Napi::Env env, Napi::Object exports) {
   set_function(env, exports, "usedWords", call_used_words);
   set_function(env, exports, "packRows", call_pack_rows);
-  set_function(env, exports, "writeDifferences", call_differences<true>);
-  set_function(env, exports, "readDifferences", call_differences<false>);
+  set_function(env, exports, "writeDifferences", call_differences<Kernel::write_differences>);
+  set_function(env, exports, "readDifferences", call_differences<Kernel::read_differences>);
+  set_function(env, exports, "writeByteDifferences", call_differences<Kernel::write_bytes>);
+  set_function(env, exports, "readByteDifferences", call_differences<Kernel::read_bytes>);
 }
 
 }  // namespace pacioli

@@ -90,6 +90,18 @@ function sortedRuns() {
   assert.deepEqual(decoded, wide);
   assert.equal(addon.readDifferences(code.fill(-1, 14), 0, 16, decoded, 0, 2), false);
   assert.equal(addon.readDifferences(code.fill(1), 0, 16, decoded, 0, 2), false);
+  const bytes = new Uint32Array(50);
+  assert.equal(addon.writeByteDifferences(bytes, 0, 50, wide, 0, 2, new Uint32Array(104)), 3);
+  assert.equal(addon.readByteDifferences(bytes, 0, 3, decoded.fill(1), 0, 2), true);
+  assert.deepEqual(decoded, wide);
+  // Each code has memory of its own, so that the sanitizer sees a step beyond it.
+  const noise = Uint32Array.from({ length: 64 }, (_, at) => Math.imul(at * at + 1, 0x9e37_79b1));
+  for (let room = 1; room < 70; room += 1) {
+    const hostile = new Uint32Array(room).fill(0x4444_4444).fill(0xffff_fff0, 0, 1);
+    assert.equal(addon.readByteDifferences(hostile, 0, room, decoded, 0, 2), false);
+    const used = addon.writeByteDifferences(hostile, 0, room, noise, 0, 2, new Uint32Array(104));
+    assert.ok(used <= room);
+  }
   const filter = new Uint32Array(layout.filterWords);
   addon.buildFilter(filter, 0, entries, 2, 6, 100, 1);
   assert.equal(addon.probeFilter(filter, 0, entries, 2, 1), true);

@@ -8,8 +8,8 @@
 
 import { bitCount } from "../core/bits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
-import { groupRows, portableDifferenceKernels } from "../native/kernels/row-differences.ts";
-import { unpackRow } from "../native/kernels/row-kernels.ts";
+import { groupRows } from "../native/kernels/row-differences.ts";
+import { portableRowKernels, unpackRow } from "../native/kernels/row-kernels.ts";
 import { recordLayout } from "../protocol/books/format.ts";
 import { transferRecord } from "../protocol/records.ts";
 import {
@@ -17,7 +17,7 @@ import {
   BlockType,
   blockHeaderWords,
   blockLayout,
-  byDifferences,
+  isDifferences,
 } from "../storage/format.ts";
 import type { BlockRequest } from "../storage/grid/block-reader.ts";
 import { readGroup } from "../storage/tables/sheet-differences.ts";
@@ -88,9 +88,18 @@ export async function holdsLastRows(
 function rowOf(block: Uint8Array, index: number, rowWords: number): Uint32Array {
   const words = new Uint32Array(block.buffer, block.byteOffset, block.length / 4);
   const omitted = words[blockLayout.word.omitted]! | 0;
-  if (omitted === byDifferences) {
+  if (isDifferences(omitted)) {
     const group = new Uint32Array(groupRows * rowWords);
-    readGroup(portableDifferenceKernels, words, 0, index, words[blockLayout.word.count]!, group, 0);
+    readGroup(
+      portableRowKernels,
+      omitted,
+      words,
+      0,
+      index,
+      words[blockLayout.word.count]!,
+      group,
+      0,
+    );
     return group.subarray((index % groupRows) * rowWords);
   }
   const width = rowWords - bitCount(omitted);

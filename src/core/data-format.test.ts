@@ -30,6 +30,7 @@ test("the constants of the released format do not change", () => {
     rootWords: 128,
     trailersMax: 8,
     blockSheetsMax: 8,
+    byteSheetsMax: 16,
     pageSlackBlocks: 16,
     pageMoveMin: 64,
     pageSparseMax: 7,

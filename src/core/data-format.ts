@@ -45,6 +45,7 @@ const released = {
   rootWords: 128,
   trailersMax: 8,
   blockSheetsMax: 8,
+  byteSheetsMax: 16,
 
   // Moving pages out of sparse blocks. These decide addresses.
   pageSlackBlocks: 16,

@@ -59,7 +59,7 @@ import { IndexesState } from "./runs/index-state.ts";
 import { runOptions } from "./runs/options.ts";
 import { TransferIndexes } from "./runs/transfer-indexes.ts";
 import { summarize } from "./summary.ts";
-import { type AppendTable, createAppendTables } from "./tables/append-table.ts";
+import { type AppendTable, createAppendTables, sealTables } from "./tables/append-table.ts";
 import { EarlyWrites } from "./tables/early-writes.ts";
 import { MovedPages } from "./tables/moved-pages.ts";
 import { PageCache } from "./tables/page-cache.ts";
@@ -394,7 +394,7 @@ export class StorageEngine {
       this.grid.failFull(blocks);
       return false;
     }
-    for (let index = 0; index < this.append.length; index += 1) this.append[index]!.seal(op);
+    sealTables(this.append, op);
     for (let index = 0; index < this.paged.length; index += 1) this.paged[index]!.opEnded();
     this.early.place();
     this.copies.growAhead(this.early.changedPages);

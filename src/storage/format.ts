@@ -18,7 +18,6 @@ import { dataFormat } from "../core/data-format.ts";
 import { type FormatLevel, levelLatest } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { blockSize, headerSize, pageSize } from "../core/limits.ts";
-import { isBookRowAt } from "../protocol/books/plain-ids.ts";
 
 export const blockLayout = defineLayout("Block", headerSize, [
   ["checksum", 16],
@@ -35,7 +34,7 @@ export const blockLayout = defineLayout("Block", headerSize, [
   ["length", 4],
   /** Rows, entries or pages in the payload. */
   ["count", 4],
-  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. Or `byDifferences`. */
+  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. Or see `byDifferences`. */
   ["omitted", 4],
   /** Of the parts from the second on; zero in a page block. */
   ["partChecksums", 112],
@@ -142,34 +141,54 @@ export const appendTableFormats = [
   { id: 14, name: "group sums", rowSize: 128, origin: null, packs: false },
 ] as const;
 
-/** In place of the omitted words of a block: it stores its rows by their differences (tables/sheet-differences.ts). */
-export const byDifferences = -1;
-
 /**
- * By table id, for a level that `storesDifferences`: whether the block that begins with the row at words[at] does.
- * Blocks of plain transfers do not, because omitting words takes less time.
+ * In place of the omitted words of a block: it stores its rows by their differences, in words or in bytes
+ * (tables/sheet-differences.ts). A packed block has neither value, because it never omits word 0.
  */
-export const takesDifferences: Readonly<
-  Record<number, (words: Uint32Array, at: number) => boolean>
-> = {
-  2: isBookRowAt, // Transfers.
-  10: () => true, // Cells.
-  11: () => true, // Postings.
-};
+export const byDifferences = -1;
+export const byByteDifferences = -3;
 
-/** Whether a block of this table may have these omitted words at the level. */
+export function isDifferences(omitted: number): boolean {
+  return omitted === byDifferences || omitted === byByteDifferences;
+}
+
+/** The sheets that a block with these omitted words holds at most. */
+export function sheetsMaxOf(omitted: number): number {
+  return omitted === byByteDifferences ? dataFormat.byteSheetsMax : dataFormat.blockSheetsMax;
+}
+
+/** By id: transfers, cells and postings. Balances and group sums have differences only in bytes. */
+const tablesWithDifferences = [2, 10, 11];
+const tablesWithByteDifferences = [...tablesWithDifferences, 3, 14];
+
+/** How the level writes this table's rows of books: as one of the two kinds of differences, or 0 for neither. */
+export function differencesAt(level: FormatLevel, id: number): number {
+  if (level.storesByteDifferences && tablesWithByteDifferences.includes(id))
+    return byByteDifferences;
+  return level.storesDifferences && tablesWithDifferences.includes(id) ? byDifferences : 0;
+}
+
+/** Whether a block of this table may have these omitted words at the level. An earlier level may have written it. */
 export function mayOmit(
   level: FormatLevel,
   table: { id: number; packs: boolean },
   omitted: number,
 ): boolean {
-  if (omitted === byDifferences) return level.storesDifferences && table.id in takesDifferences;
+  if (omitted === byDifferences)
+    return level.storesDifferences && tablesWithDifferences.includes(table.id);
+  if (omitted === byByteDifferences) return differencesAt(level, table.id) === omitted;
   return level.packsRows && table.packs;
+}
+
+/** The sheets that a block of this table holds at most, at the level. */
+export function sheetsMaxAt(level: FormatLevel, table: { id: number; packs: boolean }): number {
+  const differences = differencesAt(level, table.id);
+  return differences !== 0 || mayOmit(level, table, 0) ? sheetsMaxOf(differences) : 1;
 }
 
 /** The payload bytes in use in a block of rows. */
 export function rowsLength(count: number, rowSize: number, omitted: number): number {
-  return omitted === byDifferences ? payloadSize : count * (rowSize - 4 * bitCount(omitted));
+  return isDifferences(omitted) ? payloadSize : count * (rowSize - 4 * bitCount(omitted));
 }
 
 /** Of the tables in both lists, those that a level has. The others stay empty. */

@@ -40,7 +40,7 @@ export interface DifferenceKernels {
   ): boolean;
 }
 
-function assertRanges(
+export function assertGroup(
   code: Uint32Array,
   codeAt: number,
   room: number,
@@ -54,7 +54,7 @@ function assertRanges(
   assertDisjoint(code, codeAt, room, rows, at, count * rowWords);
 }
 
-function differingWords(rows: Uint32Array, at: number, distance: number): number {
+export function differingWords(rows: Uint32Array, at: number, distance: number): number {
   let set = 0;
   for (let word = 0, other = at - distance * rowWords; word < rowWords; word += 1) {
     if (rows[at + word] !== (distance === 0 ? 0 : rows[other + word])) set |= 1 << word;
@@ -62,21 +62,34 @@ function differingWords(rows: Uint32Array, at: number, distance: number): number
   return set;
 }
 
+/** The distance of the base of the row at rows[at], which is number `row` of its group. */
+export function nearestRow(rows: Uint32Array, at: number, row: number): number {
+  let best = 0;
+  let fewest = 0;
+  for (let word = at; word < at + rowWords; word += 1) fewest += rows[word] === 0 ? 0 : 1;
+  for (let distance = 1; distance <= Math.min(row, distanceMax); distance += 1) {
+    const back = distance * rowWords;
+    let count = 0;
+    for (let word = at; word < at + rowWords && count < fewest; word += 2) {
+      count += Number(rows[word] !== rows[word - back]);
+      count += Number(rows[word + 1] !== rows[word + 1 - back]);
+    }
+    if (count >= fewest) continue;
+    best = distance;
+    fewest = count;
+  }
+  return best;
+}
+
 export const portableDifferenceKernels: DifferenceKernels = {
   writeDifferences(target, targetAt, room, rows, at, count) {
-    assertRanges(target, targetAt, room, rows, at, count);
+    assertGroup(target, targetAt, room, rows, at, count);
     if (room < distanceWords) return -1;
     let to = targetAt + distanceWords;
     target.fill(0, targetAt, to);
     for (let row = 0, rowAt = at; row < count; row += 1, rowAt += rowWords) {
-      let best = 0;
-      let set = differingWords(rows, rowAt, 0);
-      for (let distance = 1; distance <= Math.min(row, distanceMax); distance += 1) {
-        const other = differingWords(rows, rowAt, distance);
-        if (bitCount(other) >= bitCount(set)) continue;
-        best = distance;
-        set = other;
-      }
+      const best = nearestRow(rows, rowAt, row);
+      let set = differingWords(rows, rowAt, best);
       if (to + 1 + bitCount(set) > targetAt + room) return -1;
       target[targetAt + (row >>> 3)]! |= best << (4 * (row & 7));
       target[to] = set;
@@ -86,7 +99,7 @@ export const portableDifferenceKernels: DifferenceKernels = {
   },
 
   readDifferences(source, from, room, rows, at, count) {
-    assertRanges(source, from, room, rows, at, count);
+    assertGroup(source, from, room, rows, at, count);
     let next = from + distanceWords;
     for (let row = 0, rowAt = at; row < count; row += 1, rowAt += rowWords) {
       if (next >= from + room) return false;

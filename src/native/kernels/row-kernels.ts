@@ -6,12 +6,13 @@
 
 import { assert } from "../../core/assert.ts";
 import { bitCount, highestBit, lowestBit } from "../../core/bits.ts";
+import { type ByteKernels, portableByteKernels } from "./row-bytes.ts";
 import { type DifferenceKernels, portableDifferenceKernels } from "./row-differences.ts";
 import { assertDisjoint, assertRange } from "./sorted-runs/ranges.ts";
 
 export const packedRowWords = 32;
 
-export interface RowKernels extends DifferenceKernels {
+export interface RowKernels extends DifferenceKernels, ByteKernels {
   /** The set of words that are not zero in at least one of `count` rows. */
   usedWords(rows: Uint32Array, at: number, count: number): number;
   /** Copies the words in `stored`, which is not empty, of `count` rows to `target`, row after row without gaps. */
@@ -27,6 +28,7 @@ export interface RowKernels extends DifferenceKernels {
 
 export const portableRowKernels: RowKernels = {
   ...portableDifferenceKernels,
+  ...portableByteKernels,
 
   usedWords(rows, at, count) {
     assertRange(rows, at, count, packedRowWords);

@@ -11,7 +11,7 @@
 
 import { assert } from "../../core/assert.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
-import { byDifferences, indexRefs, mayOmit, refWords, tablesAt } from "../format.ts";
+import { indexRefs, refWords, sheetsMaxAt, tablesAt } from "../format.ts";
 import type { Chain } from "../grid/chain.ts";
 import {
   decodeConstants,
@@ -21,7 +21,6 @@ import {
 } from "../runs/index-manifest.ts";
 import { type RunConstants, runConstantsDefault } from "../runs/options.ts";
 import { pageIndexRefs } from "../tables/page-refs.ts";
-import { blockSheetsMax } from "../tables/sheet-refs.ts";
 import {
   AppendPart,
   type CheckpointState,
@@ -135,8 +134,7 @@ function decodeTable(words: ManifestWords, part: AppendPart | PagedPart): boolea
   if (part instanceof AppendPart) {
     part.tailRef.set(words.getRef());
     const open = words.level.packsRows ? words.get() : 0;
-    const packs = part.packs || mayOmit(words.level, part, byDifferences);
-    if (open > Math.min(part.fullSheets, packs ? blockSheetsMax - 1 : 0)) return false;
+    if (open > Math.min(part.fullSheets, sheetsMaxAt(words.level, part) - 1)) return false;
     part.sheets = part.fullSheets - open;
   }
   for (let index = 0; index < indexBlocks; index += 1) {

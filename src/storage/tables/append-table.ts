@@ -17,7 +17,7 @@
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { copyWords } from "../../core/copy-words.ts";
-import type { FormatLevel } from "../../core/format-level.ts";
+import { type FormatLevel, levelLatest } from "../../core/format-level.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { loadAddon } from "../../native/addon.ts";
@@ -27,25 +27,27 @@ import {
   type RowKernels,
   unpackRow,
 } from "../../native/kernels/row-kernels.ts";
+import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import {
   appendTableFormats,
   BlockType,
   blockHeaderWords,
   blockLayout,
   blockWords,
-  byDifferences,
+  differencesAt,
+  isDifferences,
   mayOmit,
   payloadSize,
   payloadWords,
   rowsLength,
-  takesDifferences,
+  sheetsMaxAt,
 } from "../format.ts";
 import type { Grid, GridClient } from "../grid/grid.ts";
 import { recentTransferBytes, type StorageOptions } from "../options.ts";
 import type { CutPosition } from "../runs/cut-position.ts";
 import { readGroup, SheetDifferences } from "./sheet-differences.ts";
 import { SheetPacker } from "./sheet-packer.ts";
-import { blockSheetsMax, SheetRefs } from "./sheet-refs.ts";
+import { SheetRefs } from "./sheet-refs.ts";
 
 /** A large ring is committed in steps of a huge page, and this far ahead. Sheets. */
 const commitSheets = 32;
@@ -58,25 +60,36 @@ export function createAppendTables(
   origin: CutPosition,
 ): AppendTable[] {
   const kernels = options.rowKernels ?? loadAddon() ?? portableRowKernels;
-  return appendTableFormats.map(
-    (format, index) =>
+  const tables: AppendTable[] = [];
+  for (const [index, format] of appendTableFormats.entries()) {
+    tables.push(
       new AppendTable(grid, {
         ...format,
         firstRow: format.origin === null ? 0 : origin[format.origin],
         opRowsMax: options.opRowsMax,
         recentSheets: options.recentBlocks,
         slotsMin: index === 0 ? recentTransferBytes(options.cacheBytes) / blockSize : 0,
-        busy: format.origin === "transfers",
+        transfers: format.name === "balances" ? tables[0]! : null,
         kernels,
         commitAhead: options.commitAhead,
       }),
-  );
+    );
+  }
+  return tables;
+}
+
+/** Ends an op. Balances look at its transfers, so its rows count as new until all tables are sealed. */
+export function sealTables(tables: readonly AppendTable[], op: number): void {
+  for (let index = 0; index < tables.length; index += 1) tables[index]!.seal(op);
+  for (let index = 0; index < tables.length; index += 1)
+    tables[index]!.opFirstRow = tables[index]!.count;
 }
 
 interface AppendTableOptions {
   readonly id: number;
   readonly name: string;
   readonly rowSize: number;
+  readonly origin: string | null;
   readonly firstRow: number;
   /** Rows that one op appends at most. */
   readonly opRowsMax: number;
@@ -84,9 +97,9 @@ interface AppendTableOptions {
   readonly recentSheets: number;
   /** The least size of the ring: 0, or a power of two. Sheets. */
   readonly slotsMin: number;
-  /** Most ledgers fill its blocks quickly, so its memory is worth huge pages. */
-  readonly busy: boolean;
   readonly packs: boolean;
+  /** For balances: the table that gets a row of the same number in the same op. */
+  readonly transfers: AppendTable | null;
   readonly kernels: RowKernels;
   readonly commitAhead?: StorageOptions["commitAhead"];
 }
@@ -138,8 +151,15 @@ export class AppendTable implements GridClient {
   private slotsCommitted = 0;
   readonly kernels: RowKernels;
   readonly packs: boolean;
-  /** Null until the level packs the table's rows in either way. */
-  private packer: SheetPacker | null = null;
+  private readonly holdsPlainRows: boolean;
+  private readonly transfers: AppendTable | null;
+  /** Whether the level omits words of this table, and its `differencesAt`. */
+  private omits = false;
+  private form = 0;
+  /** Whether the open block stores differences, which only balances need to remember. Null while no sheet is open. */
+  private openDiffers: boolean | null = null;
+  /** Created on first use, because many tables never fill a sheet. */
+  private packerMade: SheetPacker | null = null;
   private differences: SheetDifferences | null = null;
 
   constructor(
@@ -152,6 +172,8 @@ export class AppendTable implements GridClient {
     this.firstRow = firstRow;
     this.kernels = kernels;
     this.packs = options.packs;
+    this.holdsPlainRows = options.origin === "transfers";
+    this.transfers = options.transfers;
     this.count = firstRow;
     this.opFirstRow = firstRow;
     this.sheetEndRow = firstRow;
@@ -162,35 +184,60 @@ export class AppendTable implements GridClient {
     this.window = windowFor(2 * this.sheetsPerOp + 2 + options.recentSheets);
     this.slotsMin = options.slotsMin;
     this.commitAhead = options.commitAhead;
-    const mayPack = this.packs || this.id in takesDifferences;
-    const slots = Math.max(mayPack ? this.packingWindow : this.window, this.slotsMin);
+    const slots = Math.max(this.windowAt(levelLatest), this.slotsMin);
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
-    this.buffer = grid.io.allocate(slots * blockSize, options.busy);
+    // Most ledgers fill the tables of plain rows quickly, so their memory is worth huge pages.
+    this.buffer = grid.io.allocate(slots * blockSize, this.holdsPlainRows);
     this.tailWords = this.buffer.words;
     this.foundWords = this.buffer.words;
   }
 
   /** From the end of this op on, unsealed rows are packed as the level says. */
   configure(level: FormatLevel): void {
-    const differs = mayOmit(level, this, byDifferences);
-    if (!differs && !mayOmit(level, this, 0)) return;
-    this.window = this.packingWindow;
-    this.packer ??= new SheetPacker(this.grid.io, this.kernels, this, this.window);
-    if (differs) this.differences ??= new SheetDifferences(this.kernels, this, this.window);
+    this.window = this.windowAt(level);
+    this.omits = mayOmit(level, this, 0);
+    this.form = differencesAt(level, this.id);
+    if (this.differences?.form !== this.form) this.differences = null;
+  }
+
+  /** Open sheets are not written until more rows come, so an op must fit behind them. */
+  private windowAt(level: FormatLevel): number {
+    return Math.max(this.window, windowFor(sheetsMaxAt(level, this) + this.sheetsPerOp));
+  }
+
+  /** Its buffer also takes the blocks of differences. It outlives a raise, so it has the widest window. */
+  private get packer(): SheetPacker {
+    this.packerMade ??= new SheetPacker(
+      this.grid.io,
+      this.kernels,
+      this,
+      this.windowAt(levelLatest),
+    );
+    return this.packerMade;
   }
 
   /** For the block that begins with the full sheet `first`. */
   private packerFor(first: number): SheetPacker | SheetDifferences | null {
-    const { differences } = this;
-    const differs =
-      differences !== null && takesDifferences[this.id]!(this.tailWords, this.rowsAt(first));
-    return differs ? differences : this.packer;
+    if (!this.differs(first)) return this.omits ? this.packer : null;
+    this.differences ??= new SheetDifferences(this.kernels, this.form, this, this.window);
+    return this.differences;
   }
 
-  /** Open sheets are not written until more rows come, so an op must fit behind them. */
-  private get packingWindow(): number {
-    return Math.max(this.window, windowFor(blockSheetsMax + this.sheetsPerOp));
+  /**
+   * Whether that block stores differences. Those of plain transfers and their balances do not, because omitting words
+   * takes less time. Balances follow the transfer that fills their first sheet. It is of the op in which the block
+   * opens, but may be on disk only after a restart, so the answer is kept.
+   */
+  private differs(first: number): boolean {
+    const { transfers } = this;
+    if (this.form === 0) return false;
+    if (!this.holdsPlainRows) return true;
+    if (transfers === null) return isBookRowAt(this.tailWords, this.rowsAt(first));
+    if (first === this.sealedSheets && this.openDiffers !== null) return this.openDiffers;
+    const row = this.firstRow + (first + 1) * this.rowsPerSheet - 1;
+    const isOfOp = row >= transfers.opFirstRow && row < transfers.count;
+    return isOfOp && isBookRowAt(transfers.foundWords, transfers.find(row));
   }
 
   /** The number of rows. Blocks and checkpoints count them from 0, whatever `firstRow` is. */
@@ -295,7 +342,7 @@ export class AppendTable implements GridClient {
       if (sheets === 0) break;
       this.sealBlock(op, this.sealedSheets, sheets);
     }
-    this.opFirstRow = this.count;
+    if (this.tailRows() >= this.rowsPerSheet) this.openDiffers = this.differs(this.sealedSheets);
   }
 
   private sealBlock(op: number, first: number, sheets: number): void {
@@ -323,15 +370,16 @@ export class AppendTable implements GridClient {
     this.refs.pushBlock(address, buffer.words, wordAt, sheets, omitted);
     this.sealedSheets += sheets;
     this.sealedBlocks += 1;
+    this.openDiffers = null;
   }
 
   /** The memory that a block of so many sheets is written from. */
   private bufferOf(sheets: number): IoBuffer {
-    return sheets === 1 ? this.buffer : this.packer!.buffer;
+    return sheets === 1 ? this.buffer : this.packer.buffer;
   }
 
   private blockAt(first: number, sheets: number): number {
-    return sheets === 1 ? (first & this.slotMask) * blockWords : this.packer!.blockAt(first);
+    return sheets === 1 ? (first & this.slotMask) * blockWords : this.packer.blockAt(first);
   }
 
   /** Starts writes of sealed blocks, in order, as long as the grid accepts them. */
@@ -398,11 +446,13 @@ export class AppendTable implements GridClient {
     const omitted = source[blockAt + blockLayout.word.omitted]! | 0;
     const width = this.rowWords - bitCount(omitted);
     const count = this.tailRows();
-    assert(omitted === 0 || this.packer !== null, "only a table that packs omits words");
-    if (omitted === byDifferences) {
+    assert(omitted === 0 || this.omits || this.form !== 0, "only a table that packs omits words");
+    if (count >= this.rowsPerSheet) this.openDiffers = isDifferences(omitted);
+    if (isDifferences(omitted)) {
       for (let index = 0; index < count; index += groupRows) {
         const to = this.locate(this.count - count + index);
-        readGroup(this.kernels, source, blockAt, index, count, this.tailWords, to);
+        const last = Math.min(index + groupRows, count) - 1;
+        readGroup(this.kernels, omitted, source, blockAt, last, count, this.tailWords, to);
       }
       return;
     }

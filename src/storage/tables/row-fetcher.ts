@@ -13,7 +13,7 @@ import { bitCount } from "../../core/bits.ts";
 import { copyMany, copyWords } from "../../core/copy-words.ts";
 import { groupRows } from "../../native/kernels/row-differences.ts";
 import { unpackRow } from "../../native/kernels/row-kernels.ts";
-import { blockHeaderWords, byDifferences, partWords } from "../format.ts";
+import { blockHeaderWords, isDifferences, partWords } from "../format.ts";
 import type { BlockCache } from "../grid/block-cache.ts";
 import { BlockGroups } from "../grid/block-groups.ts";
 import {
@@ -29,6 +29,8 @@ import { readGroup, slotAt, slotWords, slotWordsMax } from "./sheet-differences.
 export const cachedRowWords = 32;
 /** A scan of more consecutive rows than this bypasses the row cache, so that it does not evict single rows. */
 const scanRows = 256;
+/** A record has several cells, and an entry several lines, so a group is decoded this far beyond a wanted row. */
+const rowsAhead = 4;
 /** More than there are table ids. */
 const tablesMax = 16;
 
@@ -67,8 +69,9 @@ export class RowFetcher implements PartSource {
   /** The part that was looked for last, and its slot or −1: neighbouring rows often lie in one. */
   private lastKey = -1;
   private lastSlot = -1;
-  /** The group of differences that was decoded last, by the key of its first row. */
+  /** The group of differences that was decoded last, by the key of its first row, and how many of its rows. */
   private groupKey = -1;
+  private groupDecoded = 0;
   private readonly group = new Uint32Array(groupRows * cachedRowWords);
   private readonly slot = new Uint32Array(slotWordsMax);
   /** Sink for reads that only warm the processor's cache. */
@@ -168,13 +171,13 @@ export class RowFetcher implements PartSource {
   ): boolean {
     const omitted = table.refs.omittedFrom(first);
     const index = row - table.firstRow - first * table.rowsPerSheet;
-    if (omitted === byDifferences) {
+    if (isDifferences(omitted)) {
       if (this.copyDecoded(table, row, target, targetAt)) return true;
       const count = table.refs.sheetsFrom(first) * table.rowsPerSheet;
       const from = slotAt(index, count);
       if (!this.copyCached(table.refs.address(first), from, this.slot, 0, slotWords(count)))
         return false;
-      this.decode(table, row, this.slot, -from, index, count);
+      this.decode(table, omitted, row, this.slot, -from, index, count);
       return this.copyDecoded(table, row, target, targetAt);
     }
     const width = table.rowWords - bitCount(omitted);
@@ -184,20 +187,30 @@ export class RowFetcher implements PartSource {
     return true;
   }
 
-  /** The row is number `index` of the `count` in the block that would begin at words[blockAt]. */
+  /**
+   * The row is number `index` of the `count` in the block that would begin at words[blockAt]. Most groups are wanted for
+   * one row, so the rest is decoded only when a second one asks for it.
+   */
   private decode(
     table: AppendTable,
+    form: number,
     row: number,
     words: Uint32Array,
     blockAt: number,
     index: number,
     count: number,
   ): void {
-    readGroup(table.kernels, words, blockAt, index, count, this.group, 0);
-    this.groupKey = rowKey(table, row - (index % groupRows));
+    const inGroup = index % groupRows;
+    const key = rowKey(table, row - inGroup);
+    const decoded =
+      key === this.groupKey ? groupRows : Math.min(groupRows, inGroup + 1 + rowsAhead);
+    const last = index - inGroup + decoded - 1;
+    readGroup(table.kernels, form, words, blockAt, last, count, this.group, 0);
+    this.groupKey = key;
+    this.groupDecoded = decoded;
   }
 
-  /** Returns false if the row is not in the group that was decoded last. */
+  /** Returns false if the row is not among those that were decoded last. */
   private copyDecoded(
     table: AppendTable,
     row: number,
@@ -205,7 +218,7 @@ export class RowFetcher implements PartSource {
     targetAt: number,
   ): boolean {
     const index = (row - table.firstRow) % groupRows;
-    if (rowKey(table, row - index) !== this.groupKey) return false;
+    if (rowKey(table, row - index) !== this.groupKey || index >= this.groupDecoded) return false;
     copyWords(target, targetAt, this.group, index * cachedRowWords, cachedRowWords);
     return true;
   }
@@ -255,7 +268,7 @@ export class RowFetcher implements PartSource {
       if (row > last) last = row;
     }
     const omitted = table.refs.omittedFrom(sheet);
-    if (omitted === byDifferences) {
+    if (isDifferences(omitted)) {
       request.wordFirst = slotAt(first, request.count);
       request.wordEnd = slotAt(last + groupRows, request.count);
     } else {
@@ -276,11 +289,11 @@ export class RowFetcher implements PartSource {
       const row = rows[index]!;
       const inBlock = row - table.firstRow - request.first;
       const to = index * table.rowWords;
-      if (omitted !== byDifferences) {
+      if (!isDifferences(omitted)) {
         copyWords(target, to, words, at + blockHeaderWords + inBlock * width, width);
         if (omitted !== 0) unpackRow(target, to, ~omitted);
       } else if (!this.copyDecoded(table, row, target, to)) {
-        this.decode(table, row, words, at, inBlock, request.count);
+        this.decode(table, omitted, row, words, at, inBlock, request.count);
         this.copyDecoded(table, row, target, to);
       }
       if (this.single) this.rowCache.add(rowKey(table, row), target, to);

@@ -15,11 +15,11 @@
 import { bitCount } from "../../core/bits.ts";
 import { dataFormat } from "../../core/data-format.ts";
 import { packedRowWords } from "../../native/kernels/row-kernels.ts";
-import { BlockType, indexRefs, refWords } from "../format.ts";
+import { BlockType, indexRefs, isDifferences, refWords, sheetsMaxOf } from "../format.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import { RefList } from "./ref-list.ts";
 
-/** Sheets in a block, at most. */
+/** Sheets in a block that omits words, at most. */
 export const blockSheetsMax = dataFormat.blockSheetsMax;
 
 const placeAt = 1;
@@ -98,7 +98,8 @@ export class SheetRefs extends RefList {
     const sheets = this.sheetsFrom(first);
     const omitted = this.omittedFrom(first);
     if (sheets < 2 || first + sheets > this.length) return false;
-    if (!sheetsFit(sheets, ~omitted)) return false;
+    if (isDifferences(omitted) ? sheets > sheetsMaxOf(omitted) : !sheetsFit(sheets, ~omitted))
+      return false;
     for (let sheet = first + 1; sheet < first + sheets; sheet += 1) {
       if (this.firstOf(sheet) !== first) return false;
     }
