@@ -76,9 +76,9 @@ uint32_t bit_count(uint32_t set) {
   return ((set + (set >> 4)) & 0x0f0f0f0f) * 0x01010101 >> 24;
 }
 
-// What a kind does, as masks, because text makes branches on kinds unpredictable.
+// What a kind with a number does, as masks, because text makes their lengths unpredictable.
 struct alignas(32) Effect {
-  uint32_t bytes, number, sign, previous, first, base, unknown;
+  uint32_t bytes, number, sign, base, unknown;
 };
 
 constexpr auto effects = [] {
@@ -86,11 +86,7 @@ constexpr auto effects = [] {
   for (uint32_t kind = 0; kind < all.size(); kind += 1) {
     Effect& effect = all[kind];
     const uint32_t bytes = kind & 7;
-    if (kind == like_previous) {
-      effect.previous = ~0u;
-    } else if (kind == like_first) {
-      effect.first = ~0u;
-    } else if (bytes > (kind < whole_word ? 4 : 3)) {
+    if (bytes > (kind < whole_word ? 4 : 3)) {
       effect.unknown = 1;
     } else {
       effect.bytes = bytes;
@@ -218,15 +214,19 @@ bool read_byte_differences(const uint32_t* source, size_t room, uint32_t* rows, 
     uint32_t first = 0;
     uint32_t previous = 0;
     const auto read_word = [&](uint32_t kind) {
-      const Effect& effect = effects[kind];
       const int at = std::countr_zero(set);
       set &= set - 1;
-      uint32_t number;
-      std::memcpy(&number, code + std::min(next, last), sizeof(number));
-      next += effect.bytes;
-      unknown |= effect.unknown;
-      previous = ((number & effect.number) ^ effect.sign) - effect.sign +
-                 (first & effect.first) - (base[at] & effect.base) + (previous & effect.previous);
+      if (kind == like_first) {
+        previous = first;
+      } else if (kind != like_previous) {
+        const Effect& effect = effects[kind];
+        uint32_t number;
+        std::memcpy(&number, code + std::min(next, last), sizeof(number));
+        next += effect.bytes;
+        unknown |= effect.unknown;
+        number = ((number & effect.number) ^ effect.sign) - effect.sign;
+        previous = number - (base[at] & effect.base);
+      }
       row[at] = base[at] + previous;
     };
     if (next > last) return false;

@@ -73,6 +73,7 @@ export class RowFetcher implements PartSource {
   private groupKey = -1;
   private groupDecoded = 0;
   private readonly group = new Uint32Array(groupRows * cachedRowWords);
+  /** A slot that lies in two parts is joined here. */
   private readonly slot = new Uint32Array(slotWordsMax);
   /** Sink for reads that only warm the processor's cache. */
   warmed = 0;
@@ -175,9 +176,17 @@ export class RowFetcher implements PartSource {
       if (this.copyDecoded(table, row, target, targetAt)) return true;
       const count = table.refs.sheetsFrom(first) * table.rowsPerSheet;
       const from = slotAt(index, count);
-      if (!this.copyCached(table.refs.address(first), from, this.slot, 0, slotWords(count)))
-        return false;
-      this.decode(table, omitted, row, this.slot, -from, index, count);
+      const address = table.refs.address(first);
+      const part = Math.floor(from / partWords);
+      if (from + slotWords(count) <= (part + 1) * partWords) {
+        const slot = this.findPart(partKey(address, part));
+        if (slot < 0) return false;
+        const blockAt = this.cache.wordAt(slot) - part * partWords;
+        this.decode(table, omitted, row, this.cache.piece(slot).words, blockAt, index, count);
+      } else {
+        if (!this.copyCached(address, from, this.slot, 0, slotWords(count))) return false;
+        this.decode(table, omitted, row, this.slot, -from, index, count);
+      }
       return this.copyDecoded(table, row, target, targetAt);
     }
     const width = table.rowWords - bitCount(omitted);
