@@ -1,4 +1,5 @@
 /** A book whose accounts, entries and groups lie far apart on the disk, so that each needs reads of its own. */
+import { Prng } from "../../src/core/prng.ts";
 import {
   blankQuery,
   encodeQuery,
@@ -29,14 +30,23 @@ export const topUp = (key: string): Item => entryItem(key, [fromBank("wallets:ne
 /** Each wallet has two late entries, one on either side of the day on which `pastWallets` ends. */
 const daysBack = [9, 2, 7, 3];
 
-/** Each request has the entries of sixteen wallets. Their costs fill the parts between the wallets' postings. */
+/**
+ * Each request has the entries of sixteen wallets. Their costs fill the parts between the wallets' postings. Amounts and
+ * memos are random, because rows that resemble each other take hardly any room.
+ */
 export function coldRequests(today: number): Item[][] {
+  const random = new Prng(1);
+  const large = (name: string): Line => ({
+    ...fromBank(name),
+    amount: times(3, () => BigInt(random.u32())).reduce((high, low) => (high << 32n) | low),
+  });
+  const memo = () => String.fromCharCode(...times(1000, () => random.range(97, 122)));
   const entriesOf = (wallet: number): Item[] =>
     daysBack.map((days, at) => {
       const costs = times(at === 0 ? 64 : 0, (line) => `costs:${(64 * wallet + line) % groups}`);
       const date = today - days - (at === 0 ? 128 - wallet : 0);
-      const lines = [`wallets:${wallet}`, ...costs].map(fromBank);
-      return entryItem(`${wallet}-${at}`, lines, { date, memo: "m".repeat(1000) });
+      const lines = [`wallets:${wallet}`, ...costs].map(large);
+      return entryItem(`${wallet}-${at}`, lines, { date, memo: memo() });
     });
   return times(wallets / 16, (request) => times(16, (at) => entriesOf(16 * request + at)).flat());
 }
