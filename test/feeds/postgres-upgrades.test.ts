@@ -127,7 +127,7 @@ nightlyTest(
     expect(await sql(`${rows} order by 1, 2 limit ${before.length}`)).toEqual(before);
     for (const [index, books] of all.entries()) await expectViews(books, names[index]!, sql);
 
-    const [, query] = /```sql\n(.*?)```/s.exec(readFileSync("docs/postgresql.md", "utf8"))!;
+    const [, query] = /```sql\n(.*?)```/s.exec(readFileSync("docs/feeds.md", "utf8"))!;
     const statement = await sql(query!.replaceAll("pacioli.", ""));
     expect([...new Set(statement.map(([, account]) => account))]).toEqual([
       "x:a:fee",

@@ -20,7 +20,7 @@ import { Postgres, password } from "./services.ts";
 
 /**
  * The columns are the result with TLS at the server, the result without, and the settings. "-" is a refusal. In "-/tls",
- * the feed refuses and psql connects; docs/postgresql.md lists these differences. Capitals are variables, "~" is the
+ * the feed refuses and psql connects; docs/feeds.md lists these differences. Capitals are variables, "~" is the
  * test's folder, and "compat" is `uselibpqcompat=true`, which only the feed gets. The certificate names only 127.0.0.1.
  */
 const table = `
