@@ -143,7 +143,8 @@ export const appendTableFormats = [
 
 /**
  * In place of the omitted words of a block: it stores its rows by their differences, in words or in bytes
- * (tables/sheet-differences.ts). A packed block has neither value, because it never omits word 0.
+ * (tables/sheet-differences.ts). A packed block has neither value, because it never omits word 0. A block with the
+ * sheets of a run has the first value.
  */
 export const byDifferences = -1;
 export const byByteDifferences = -3;

@@ -1,17 +1,24 @@
 /** Counts what a replica does with sorted runs: nothing that it does is changed. */
 import { candidateWords } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
+import type { Run } from "../../src/storage/runs/run.ts";
 import type { Counts } from "./trace.ts";
 import { watched } from "./watched.ts";
 
 const written = "runs written";
 const merged = "merges ended";
+const mixed = "merges of plain and packed runs";
 const found = "ids found in runs";
 const mistaken = "filters mistaken";
 const walked = "blocks of runs read for queries";
 const together = "queries that began to read beside another";
 
 export const runCounts: readonly string[] = [written, merged, found, mistaken, walked];
+
+/** It reads only what the last release has too. */
+function isPacked({ refs }: Run): boolean {
+  return refs.address(0) === refs.address(1);
+}
 
 export function observeRuns(storage: StorageEngine, counts: Counts): void {
   const { indexes } = storage;
@@ -25,13 +32,19 @@ export function observeRuns(storage: StorageEngine, counts: Counts): void {
         if (index.sealedRun !== null) add(written);
       },
     });
-    index.completeMerge = watched(index.completeMerge, { before: () => add(merged) });
+    index.completeMerge = watched(index.completeMerge, {
+      before: ({ inputs }) => {
+        add(merged);
+        const long = inputs.filter(({ blocks }) => blocks > 1);
+        if (long.some(isPacked) && !long.every(isPacked)) add(mixed);
+      },
+    });
   }
 
   const finder = indexes["finder"];
   const known = new Set<number>();
   const ids: number[] = [];
-  finder["searchEntries"] = watched(finder["searchEntries"], {
+  finder["search"] = watched(finder["search"], {
     before: (group) => {
       const groups = finder["groups"];
       known.clear();
