@@ -1,26 +1,19 @@
 /**
- * Two ledgers execute the same requests, one with the kernel for entries and one with its twin alone. Their replies
- * must be the model's. Their snapshots must be equal, and so must their checkpoints, whose checksums cover all tables
- * and indexes. scripts/test-native.mjs also runs the damaged requests with the sanitized addon.
+ * The kernel books single entries as its twin does (kernel-pair.ts). scripts/test-native.mjs also runs the damaged
+ * requests with the sanitized addon.
  */
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { levelLatest } from "../../src/core/format-level.ts";
-import { Counted } from "../../src/ledger/books/kernel-memory.ts";
 import { RecordIndex } from "../../src/ledger/books/record-index.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { entryAt, paddingShift } from "../../src/protocol/books/envelope.ts";
+import { paddingShift } from "../../src/protocol/books/envelope.ts";
 import { linkFlags } from "../../src/protocol/books/format.ts";
-import { listSize } from "../../src/protocol/books/marks.ts";
 import { Rules } from "../../src/protocol/books/rules.ts";
-import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import { idAt } from "../reference/books/books.ts";
 import {
   amountMax,
   BookOperation,
-  type BookRequest,
-  dayAt,
-  decodeResults,
   type Entry,
   type Item,
   Kind,
@@ -34,8 +27,8 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
 import { needs } from "../support/systems.ts";
-import { chartItem, entryItem, guarded, listOf, one, times } from "./items.ts";
-import { Rig } from "./rig.ts";
+import { entryItem, guarded, listOf, one, times } from "./items.ts";
+import { move, openPair, Pair } from "./kernel-pair.ts";
 
 const addon = loadAddon()!;
 const { post, change } = BookOperation;
@@ -46,95 +39,6 @@ const oddWords = [
   ...[0x80c0, 0x80_80e0, 0x80_a0ed, 0x8080_80f0, 0x8080_90f4, 0x8080_80f5, 0xc361_6161, 0x61c3],
   ...[0x613a_3a61, 0x6161_2a61, 0x6120_3a61, 0x6161_613a, 0x6161_7f61, 0x6161_1f61, 0x2061_6161],
 ];
-
-function entriesInMemory({ active, entryWords }: SortedIndex): string[] {
-  return [...active.segments, { words: active.tailWords, count: active.tailCount }]
-    .flatMap(({ words, count }) =>
-      times(count, (index) => words.subarray(index * entryWords, (index + 1) * entryWords).join()),
-    )
-    .sort();
-}
-
-class Pair {
-  readonly rig: Rig;
-  /**
-   * Entries that the kernel has booked: all, those after a stop for day trees or untouched pages, ends of holds, and those
-   * of lists. The last count is that of the accounts that it has opened.
-   */
-  readonly byKernel = { all: 0, late: 0, untouched: 0, settling: 0, listed: 0, opened: 0 };
-  private keys = 0;
-
-  /** With an odd seed, the kernel's ledger is the one that has no caches and loses power. */
-  constructor(seed: number, level: number) {
-    this.rig = new Rig(seed, { twin: true, level, cutRows: 1000 });
-    const field = (work: Float64Array, name: string) =>
-      new Uint32Array(work.buffer, addon.entryWorkFields[name]!.atBytes);
-    const counting: typeof addon = {
-      ...addon,
-      bookEntries: (...values) => {
-        const [work, first, , prepared] = values;
-        const isLate = field(work, "late")[0] !== 0;
-        if (prepared === 1) this.byKernel[isLate ? "late" : "untouched"] += 1;
-        const count = addon.bookEntries(...values);
-        this.byKernel.all += count;
-        for (const keys of field(work, "item_keys").subarray(first, first + count))
-          this.byKernel.settling += keys - 1;
-        for (const at of field(work, "item_at").subarray(first, first + count))
-          if (listSize(values[18][entryAt(values[18], at)]!) > 0) this.byKernel.listed += 1;
-        this.byKernel.opened += field(work, "counts")[Counted.accounts]!;
-        return count;
-      },
-    };
-    for (const [index, harness] of this.harnesses.entries()) {
-      harness.kernels = (seed + index) % 2 === 1 ? counting : null;
-      Object.assign(harness.machine["bookOptions"], { kernels: harness.kernels });
-    }
-  }
-
-  private get harnesses() {
-    return [this.rig.harness, this.rig["twins"][0]!];
-  }
-
-  get today(): number {
-    return dayAt(this.rig.harness.clock);
-  }
-
-  submit(operation: number, body: Uint8Array): Uint8Array {
-    const reply = this.rig.submit(operation, body);
-    const [first, other] = this.harnesses.map((harness) => harness["takeSnapshot"]());
-    expect(first).toEqual(other);
-    return reply;
-  }
-
-  /** Returns the statuses, and how many of the entries the kernel has booked. */
-  post(items: Item[], fields: Partial<BookRequest> = {}): [string[], number] {
-    const before = this.byKernel.all;
-    const results = decodeResults(this.submit(post, this.rig.bodyOf(items, fields)))!;
-    return [results.map(({ status }) => status), this.byKernel.all - before];
-  }
-
-  entry(lines: Line[], fields: Partial<Entry> = {}): Item {
-    this.keys += 1;
-    return entryItem(`key ${this.keys}`, lines, fields);
-  }
-
-  /** Books as many holds, and returns for each the fields of an entry that settles it. */
-  holds(count: number, lines = [one], fields: Partial<Entry> = {}): Partial<Entry>[] {
-    const first = this.keys + 1;
-    this.post(times(count, () => this.entry(lines, { hold: true, ...fields })));
-    return times(count, (index) => ({ settles: true, link: `key ${first + index}` }));
-  }
-
-  /** Checkpoints have the index entries up to the last cut. The others are still in memory. */
-  compare(): void {
-    for (let op = 0; op < 48; op += 1) this.post([]);
-    this.rig.compareAll();
-    const [first, other] = this.harnesses.map(({ store: { books } }) =>
-      [books.keys.ids, books.times, books.terms, books.postingTerms].map(entriesInMemory),
-    );
-    expect(first).toEqual(other);
-  }
-}
 
 function postedBy(poster: string, { content }: Item): Item {
   const padding = text(poster);
@@ -233,14 +137,6 @@ test.each(firstInCi(1, runs))(
     expect(rarest()).toBeGreaterThan(20);
   },
 );
-
-/** Its accounts "0 a" and "0 b" are open. */
-function openPair(level = levelLatest.number, accounts?: object): Pair {
-  const pair = new Pair(2, level);
-  pair.rig.send(change, chartItem(2, accounts));
-  pair.post([pair.entry([{ ...one, amount: 0n }])]);
-  return pair;
-}
 
 test.each(firstInCi(1, [8, 7, 6, 5, 4]))(
   "at level %i, every word of an entry is damaged in every way",
@@ -426,243 +322,6 @@ test.each([
   const capped = () => pair.entry([one], { hold: true, ...guarded([one], "0 a", 0n, 1n) });
   expect(pair.post([capped()])).toEqual([["ok"], 1]);
   expect(pair.post([capped()])).toEqual([[status], byKernel]);
-  pair.compare();
-});
-
-function define(pair: Pair, shared: object): void {
-  const { rig } = pair;
-  const { chart, charts } = rig.model.byName.get("main")!;
-  const json = JSON.stringify({ ...chart, shared });
-  const item = { kind: Kind.chart, content: [charts.length, ...text(json)] };
-  expect(decodeResults(pair.submit(change, rig.bodyOf([item])))![0]!.status).toBe("ok");
-}
-
-/** Declares the branches, counts their accounts, and puts their limits in force. */
-function share(pair: Pair, shared: Record<string, object>): void {
-  const sides = Object.keys(shared).map((name) => [name, { side: "debit", counting: true }]);
-  define(pair, Object.fromEntries(sides));
-  pair.rig.send(change, { kind: Kind.count, content: [256] });
-  define(pair, shared);
-}
-
-const move = (debit: string, credit: string, amount = 1n): Line[] => [
-  { debit: `0 ${debit}`, credit: `0 ${credit}`, amount },
-];
-
-/** Most entries suit the kernel, and meet each other in a few branches with narrow limits. */
-function denseEntries(pair: Pair): () => Item {
-  const { random, workload, model } = pair.rig;
-  const names = ["a", "b", "c", "w:1", "w:2", "w:1:x", "l:1"];
-  const name = (): string => {
-    const known = workload.pick(random.chance(0.5) ? names.slice(-8) : names);
-    if (random.chance(0.85)) return known;
-    const above = random.chance(0.5) ? [] : known.split(":", 4);
-    names.push([...above, `n${names.length}`].join(":"));
-    return names.at(-1)!;
-  };
-  return () => {
-    const currency = random.chance(0.9) ? 0 : 1;
-    const lines = times(random.range(1, 2), (): Line => {
-      const amount = BigInt(random.below(6));
-      return { debit: `${currency} ${name()}`, credit: `${currency} ${name()}`, amount };
-    });
-    const open = [...model.openHolds];
-    if (open.length > 0 && random.chance(0.1)) {
-      const link = workload.pick(open).entry.key;
-      return pair.entry(random.chance(0.7) ? [] : lines, { settles: true, link });
-    }
-    const hold = random.chance(0.15);
-    const [min, max] = [-BigInt(random.below(40)), BigInt(random.below(40))];
-    return pair.entry(lines, {
-      hold,
-      seconds: hold ? workload.pick([0, 5, 500]) : 0,
-      date: random.chance(0.05) ? pair.today - random.below(3) : 0,
-      ...(random.chance(0.35) ? guarded(lines, lines[0]!.debit, min, max) : {}),
-    });
-  };
-}
-
-test.each(
-  firstInCi(1, [
-    [1, 8],
-    [2, 8],
-    [3, 6],
-    [6, 7],
-  ]),
-)("lists, new accounts, guards and sums in a small book of seed %i, at level %i", (seed, level) => {
-  const pair = new Pair(seed, level);
-  const { rig } = pair;
-  const { random } = rig;
-  const accounts = { "*": { type: "asset" }, "l:*": { type: "liability", min: "-9" } };
-  rig.send(change, chartItem(2, accounts));
-  const entry = denseEntries(pair);
-  const sharing = (outer: object, inner: object) =>
-    define(pair, { w: { side: "debit", ...outer }, "w:*": { side: "credit", ...inner } });
-  for (let count = 1; count <= 200; count += 1) {
-    const items = times(random.range(1, 8), () =>
-      random.chance(0.4) ? listOf(...times(random.range(2, 4), entry)) : [entry()],
-    );
-    pair.post(items.flat(), random.chance(0.4) ? { rows: random.range(2, 30) } : {});
-    if (count % 40 === 0) rig.sleep(10n * second);
-    if (count % 70 === 0) rig.restart();
-    if (level < 8 || count < 60 || count > 120) continue;
-    if (count === 60) sharing({ counting: true }, { counting: true });
-    if (count % 6 === 0) rig.send(change, { kind: Kind.count, content: [count < 120 ? 2 : 256] });
-    if (count === 120) sharing({ min: "-30", max: "30" }, { min: "-15" });
-  }
-  pair.compare();
-  expect(Math.min(pair.byKernel.listed, pair.byKernel.opened)).toBeGreaterThan(20);
-});
-
-test("the kernel books up to the limits of nested sums, with holds and their ends", () => {
-  const pair = openPair();
-  const everyAccount = () =>
-    pair.entry(["w:1:x", "w:1:y", "w:2:x"].flatMap((name) => move(name, "b", 0n)));
-  pair.post([everyAccount()]);
-  const [early] = pair.holds(1, move("w:1:x", "b"));
-  share(pair, { w: { side: "debit", max: "9" }, "w:*": { side: "debit", min: "-2", max: "5" } });
-  // The twin brings a new chart to each account and sum.
-  pair.post([everyAccount()]);
-  const steps: [Item, string][] = [
-    [pair.entry(move("w:1:y", "b", 4n)), "ok"],
-    [pair.entry(move("w:1:x", "b")), "above_maximum"],
-    [pair.entry([], early), "ok"],
-    [pair.entry(move("w:1:x", "w:1:y", 99n)), "ok"],
-    [pair.entry(move("w:2:x", "b", 4n), { hold: true }), "ok"],
-    [pair.entry(move("w:2:x", "b")), "above_maximum"],
-    [pair.entry(move("b", "w:1:x", 6n)), "ok"],
-    [pair.entry(move("b", "w:1:y"), { hold: true }), "ok"],
-    [pair.entry(move("b", "w:1:y")), "below_minimum"],
-  ];
-  expect(pair.post(steps.map(([item]) => item))).toEqual([steps.map(([, status]) => status), 6]);
-  // Two entries pass the limit only together, and a new account needs the names of its sums.
-  const half = () => pair.entry(move("w:1:x", "b", 4n));
-  expect(pair.post([...listOf(half(), half()), pair.entry(move("w:3", "b"))])).toEqual([
-    ["other_refused", "above_maximum", "ok"],
-    0,
-  ]);
-  pair.compare();
-});
-
-test("the kernel leaves a guard on a shared branch to its twin, but not one on an account in it", () => {
-  const pair = openPair();
-  pair.post([pair.entry(move("w:1", "a", 0n))]);
-  share(pair, { a: { side: "debit" }, w: { side: "debit" } });
-  pair.post([pair.entry([...move("w:1", "a", 0n), { ...one, amount: 0n }])]);
-  const guarding = (name: string) =>
-    pair.entry(move(name, "b"), guarded(move(name, "b"), `0 ${name}`, 1n));
-  expect(pair.post([guarding("a")])).toEqual([["ok"], 0]);
-  expect(pair.post([guarding("w:1")])).toEqual([["ok"], 1]);
-  pair.compare();
-});
-
-test("the kernel leaves a sum to its twin before that outgrows 128 bits", () => {
-  const pair = openPair();
-  const names = times(12, (index) => `w:${index}`);
-  const entry = (index: number, amount: bigint) =>
-    pair.entry(times(64, () => move(names[index]!, `b:${index}`, amount)[0]!));
-  pair.post(times(12, (index) => entry(index, 0n)));
-  share(pair, { w: { side: "debit" } });
-  pair.post(times(12, (index) => entry(index, 0n)));
-  const [statuses, byKernel] = pair.post(times(40, (index) => entry(index % 12, amountMax)));
-  expect([new Set(statuses), byKernel]).toEqual([new Set(["ok"]), 33]);
-  pair.compare();
-});
-
-test("the kernel books a list whole, and leaves no trace of one whose last entry it cannot take", () => {
-  const pair = openPair(levelLatest.number, {
-    a: { type: "asset", max: "5" },
-    "*": { type: "asset" },
-  });
-  const [hold] = pair.holds(1);
-  const list = (last: Item, name: string) =>
-    listOf(pair.entry([one]), pair.entry(move(name, "b")), pair.entry([], hold), last);
-  const refused = [...times(3, () => "other_refused"), "above_maximum"];
-  const alone = () => pair.entry([{ ...one, amount: 0n }]);
-  expect(pair.post([alone(), ...list(pair.entry(move("a", "b", 4n)), "n:1"), alone()])).toEqual([
-    ["ok", ...refused, "ok"],
-    2,
-  ]);
-  expect(pair.post(list(pair.entry(move("a", "b", 3n)), "n:1"))).toEqual([times(4, () => "ok"), 4]);
-  const late = pair.entry([{ ...one, amount: 0n }], { date: pair.today - 1 });
-  expect(pair.post(listOf(alone(), late))).toEqual([["ok", "ok"], 0]);
-  // A list that lacks an entry is none.
-  expect(pair.post(listOf(alone(), alone(), alone()).slice(0, 2))).toEqual([
-    ["malformed", "malformed"],
-    0,
-  ]);
-  pair.compare();
-});
-
-test("a list that the kernel takes back leaves no deadline, and one that is spent or torn books nothing", () => {
-  const pair = openPair(levelLatest.number, {
-    a: { type: "asset", max: "50" },
-    "*": { type: "asset" },
-  });
-  const alone = () => pair.entry([one]);
-  const expiring = pair.entry([one], { hold: true, seconds: 5 });
-  expect(pair.post([alone(), ...listOf(expiring, pair.entry(move("a", "b", 99n)))])).toEqual([
-    ["ok", "other_refused", "above_maximum"],
-    1,
-  ]);
-  const torn = [listOf(alone(), alone())[0]!, ...listOf(alone(), alone())];
-  expect(pair.post(torn)).toEqual([["malformed", "ok", "ok"], 2]);
-  const holds = pair.holds(6, [one], { memo: "m".repeat(1800) });
-  const releases = holds.map((hold) => pair.entry([], { ...hold, hasLines: true }));
-  expect(pair.post(listOf(...releases), { rows: 20 })).toEqual([[], 0]);
-  expect(pair.post(listOf(...releases.slice(1)), { rows: 20 })[1]).toBe(5);
-  pair.compare();
-});
-
-test("the kernel touches the pages of sums, and of every entry of a list", () => {
-  const pair = openPair();
-  const open = (prefix: string) =>
-    pair.post(times(70, (index) => pair.entry(move(`${prefix}${index}`, "b"))));
-  const alone = () => pair.entry([one]);
-  const inSum = () => pair.entry(move("w:1", "b"));
-  const far = () => pair.entry(move("n35", "b"));
-  pair.post([inSum()]);
-  open("n");
-  share(pair, { w: { side: "debit" } });
-  open("m");
-  pair.post([alone(), inSum(), far()]);
-  // After a checkpoint, the first entry touches the page of "a", "b" and "w:1" alone.
-  pair.compare();
-  expect(pair.post([alone(), inSum(), ...listOf(far(), alone())])[1]).toBe(4);
-  pair.compare();
-});
-
-test("a sum that a count has begun gets its limits from the twin", () => {
-  const pair = openPair();
-  const { rig } = pair;
-  define(pair, { a: { side: "debit", counting: true } });
-  const twice = () => pair.post(times(2, () => pair.entry(move("a", "b", 0n))));
-  expect(twice()).toEqual([["ok", "ok"], 1]);
-  rig.send(change, { kind: Kind.count, content: [256] });
-  expect(twice()).toEqual([["ok", "ok"], 1]);
-  pair.compare();
-});
-
-test("the kernel opens no account once sums have filled the room, nor for a late entry", () => {
-  const pair = openPair();
-  const late = pair.entry(move("n", "b"), { date: pair.today - 1 });
-  expect(pair.post([late])).toEqual([["ok"], 0]);
-  const patterns = times(4, (depth) => [`w${":*".repeat(1 + depth)}`, { side: "debit" }]);
-  share(pair, Object.fromEntries(patterns));
-  pair.post([pair.entry([one])]);
-  const withSums = (n: number) => pair.entry(move(`w:${n}:x:x:x`, `w:-${n}:x:x:x`));
-  const items = [withSums(1), withSums(2), pair.entry(move("m", "b"))];
-  expect(pair.post(items, { rows: 20 })).toEqual([["ok", "ok"], 0]);
-  pair.compare();
-});
-
-test("a list gets a call of its own if it fits no other, and goes to the twin if it fits none", () => {
-  const pair = openPair();
-  const list = (size: number) => listOf(...times(size, () => pair.entry([one])));
-  expect(pair.post([...list(100), ...list(128), ...list(129), ...list(2)])[1]).toBe(230);
-  const long = (size: number) =>
-    listOf(...times(size, () => pair.entry([one], { memo: "m".repeat(4000) })));
-  expect(pair.post([...long(20), ...long(20), ...long(40)])[1]).toBe(40);
   pair.compare();
 });
 
