@@ -130,20 +130,22 @@ export const generalLedgerSheet: Sheet<GeneralLedgerEntry> = {
     ...["reverses", "settles", "followers", "force"],
   ],
   figures: ["line", "debit", "credit"],
-  *rowsOf(entry) {
-    const { date, key, memo = "", tags, followers, reverses = "", settles = "" } = entry;
-    const trail = [
-      ...[entry.recorded, entry.by, String(entry.verified), tags ? jsonLine(tags) : ""],
-      ...[entry.state, reverses, settles, followers.length > 0 ? jsonLine(followers) : ""],
-      forceText(entry.force ?? []),
-    ];
-    for (const posting of entry.postings) {
+  rowsOf(entry) {
+    const { date, key, memo = "", recorded, by, state, reverses = "", settles = "" } = entry;
+    const verified = String(entry.verified);
+    const tags = entry.tags ? jsonLine(entry.tags) : "";
+    const followers = entry.followers.length > 0 ? jsonLine(entry.followers) : "";
+    const force = entry.force ? forceText(entry.force) : "";
+    return entry.postings.map((posting) => {
       const { line, account, title = "", type, side, amount, counterAccount } = posting;
-      const figures = side === "debit" ? [figureOf(amount), ""] : ["", figureOf(amount)];
-      yield [
-        ...[date, key, String(line + 1), account, title, type, ...figures, currencyOf(amount)],
-        ...[counterAccount, memo, posting.memo ?? "", ...trail],
+      const debit = side === "debit" ? figureOf(amount) : "";
+      const credit = side === "debit" ? "" : figureOf(amount);
+      // biome-ignore format: The cells stand in the lines of their columns. Spreading those lines would be slow.
+      return [
+        date, key, String(line + 1), account, title, type, debit, credit, currencyOf(amount),
+        counterAccount, memo, posting.memo ?? "", recorded, by, verified, tags, state,
+        reverses, settles, followers, force,
       ];
-    }
+    });
   },
 };

@@ -11,13 +11,18 @@ const controls = /(?![\t\n])[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;
 const formulaStart = /(^|[;\t\n])(?=[\p{Zs}\p{Cf}"]*[=+\-@＝＋－＠])/gu;
 const guardedStart = /(^|[;\t\n])'(?=[\p{Zs}\p{Cf}"]*[=+\-@＝＋－＠])/gu;
 
+/** Most texts begin with a letter or digit, and have no control, quote, separator or final space. They stay as they are. */
+const needsCare = /^[^0-9A-Za-z]|[^ !#-+\--:<-~\xa0-\u2027\u202f-\u2065\u206a-\uffff]| $/;
+
 const withoutControls = (text: string): string =>
   text.replaceAll("\r\n", "\n").replace(controls, "\ufffd");
 
-export const oneLine = (text: string): string => withoutControls(text).replace(/[\t\n]/g, " ");
+export const oneLine = (text: string): string =>
+  needsCare.test(text) ? withoutControls(text).replace(/[\t\n]/g, " ") : text;
 
 /** A text as a cell of any CSV file that we write. Not for numbers: a negative amount must stay a number. */
 export function csvCell(text: string): string {
+  if (!needsCare.test(text)) return text;
   const inert = withoutControls(text).replace(formulaStart, "$1'");
   return /[",;\t\n]|^ | $/.test(inert) ? `"${inert.replaceAll('"', '""')}"` : inert;
 }
@@ -31,10 +36,18 @@ export async function* csvText<Item>(
 ): AsyncGenerator<string> {
   const isFigure = sheet.columns.map((column) => sheet.figures.includes(column));
   yield `${sheet.columns.join(",")}\n`;
+  // Most columns repeat the text above them, so each keeps its last text and cell.
+  const texts: string[] = [];
+  const cells: string[] = [];
+  const cellOf = (text: string, at: number): string => {
+    if (text !== texts[at]) cells[at] = isFigure[at] ? text : csvCell(text);
+    texts[at] = text;
+    return cells[at]!;
+  };
   for await (const item of items) {
-    for (const row of sheet.rowsOf(item)) {
-      yield `${row.map((cell, at) => (isFigure[at] ? cell : csvCell(cell))).join(",")}\n`;
-    }
+    let lines = "";
+    for (const row of sheet.rowsOf(item)) lines += `${row.map(cellOf).join(",")}\n`;
+    yield lines;
   }
 }
 
