@@ -124,13 +124,8 @@ export function isNewestFirst({ order = "oldest" }: OrderedPeriod): boolean {
 }
 
 export function backwards({ from = 0, through = dayMax, flags = 0, ...query }: Query): Query {
-  return {
-    ...query,
-    from: through,
-    through: from,
-    row: queryRowMax,
-    flags: flags | QueryFlag.newest,
-  };
+  const start = { from: through, row: queryRowMax };
+  return { ...query, ...start, through: from, flags: flags | QueryFlag.newest };
 }
 
 function hasTags(tags: Tags | undefined, wanted: Tags): boolean {
@@ -157,15 +152,14 @@ export async function entrySource(
       const named =
         text === "" ||
         entry.lines.some(({ debit, credit }) => isUnder(debit, text) || isUnder(credit, text));
-      return named && hasTags(entry.tags, wanted) && (state ?? entry.state) === entry.state
-        ? entry
-        : null;
+      const hasState = (state ?? entry.state) === entry.state;
+      return named && hasState && hasTags(entry.tags, wanted) ? entry : null;
     },
   };
 }
 
 /** A listed record that is no entry has an empty list of followers. */
-function skipListed(reader: WordReader): number {
+export function skipListed(reader: WordReader): number {
   const at = skipRecord(reader);
   reader.word(0);
   return at;

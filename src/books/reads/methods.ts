@@ -19,6 +19,7 @@ import { generalLedgerSource } from "../reports/general-ledger.ts";
 import { type Question, questionOf, reportFields } from "../reports/question.ts";
 import { report, streamReport } from "../reports/report.ts";
 import { statementPage } from "../reports/statement.ts";
+import { KeptTitles } from "../reports/titles.ts";
 import { CallLimits, hasLimits } from "../transport/call-limits.ts";
 import type { Channel, ReadChannel } from "../transport/channel.ts";
 import { StoppableChannel } from "../transport/stoppable-channel.ts";
@@ -162,7 +163,10 @@ export function readsOver(channel: Channel, check?: () => void): Pick<Books, Rea
     report: (...given) => ask("report", given, report),
     streamReport: (...given) =>
       ask("streamReport", given, (view, question) => streamReport(view, question, view.calls)),
-    generalLedger: (...given) => list("generalLedger", given, generalLedgerSource),
+    generalLedger(...given) {
+      const titles = new KeptTitles();
+      return list("generalLedger", given, (view, at) => generalLedgerSource(view, at, titles));
+    },
     records: (...given) => list("records", given, (_, at) => recordSource(at, placedRecordAt)),
     locate: (name, code, ...given) =>
       read("locate", plain(given), (view) => locate(view, name, code)),
@@ -191,12 +195,9 @@ async function locate(
   const text = nameOf("the account", account);
   const { number } = await channel.withChart((chart) => chart.currency(code));
   let id: string | undefined;
-  await forEachAccount(
-    channel,
-    { text, currency: number, flags: QueryFlag.exact },
-    (_name, _type, words, at) => {
-      id = String(unitsAt(words, at + accountTotals.id));
-    },
-  );
+  const query = { text, currency: number, flags: QueryFlag.exact };
+  await forEachAccount(channel, query, (_name, _type, words, at) => {
+    id = String(unitsAt(words, at + accountTotals.id));
+  });
   return id === undefined ? undefined : { id, ledger: channel.chart!.ledgers[number]! };
 }

@@ -5,11 +5,12 @@ import { entrySource, type Source } from "../reads/lists.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { GeneralLedgerEntry, GeneralLedgerFilter } from "../types.ts";
 import { postingsOf } from "./postings.ts";
-import { addTitles } from "./titles.ts";
+import type { KeptTitles } from "./titles.ts";
 
 export async function generalLedgerSource(
   channel: ReadChannel,
   filter: GeneralLedgerFilter,
+  titles: KeptTitles,
 ): Promise<Source<GeneralLedgerEntry>> {
   const { currency, ...ofEntries } = filter;
   if (currency !== undefined) await channel.withChart((chart) => chart.currency(currency));
@@ -30,11 +31,11 @@ export async function generalLedgerSource(
       if (entry.state === "partly_reversed") partlyReversed.set(item, entry);
       return item;
     },
-    async finish(entries) {
+    async finish(entries, knownAt) {
       const postings = entries.flatMap((entry) => entry.postings);
       await Promise.all([
         correctStates(channel, [...partlyReversed.values()]),
-        addTitles(channel, postings),
+        titles.addTo(channel, postings, knownAt),
       ]);
       for (const [item, { state }] of partlyReversed) item.state = state;
       partlyReversed.clear();

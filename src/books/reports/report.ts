@@ -26,7 +26,7 @@ import {
 } from "./question.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Tally } from "./tally.ts";
-import { addTitles, readTitles } from "./titles.ts";
+import { addTitles } from "./titles.ts";
 
 /** A row may have 240 amounts, or a title of 32 KiB. */
 const streamRows = 256;
@@ -64,9 +64,9 @@ export async function streamReport(
   if (tally.window.end !== undefined) history ||= await channel.historyName();
   const isTitled = question.titles ?? (limit !== undefined || isSmall(tally));
   const rest: ReportRest = {};
-  const during = (read: () => Promise<void>) => later?.during(read) ?? read();
+  const during = (read: () => Promise<unknown>) => later?.during(read) ?? read();
   const titled = async (rows: Row[]): Promise<Row[]> => {
-    if (isTitled) await during(() => addTitles(channel, rows, titles));
+    if (isTitled) await during(() => addTitles(channel, rows, new Map(titles)));
     return rows;
   };
   const readWindow = async (following: Tally): Promise<void> => {
@@ -120,21 +120,21 @@ async function firstPass(snapshot: Snapshot, chart: KnownChart, question: Questi
   }
   const tally = new Tally(snapshot, chart, question, layout, after?.key ?? "");
   const [titles, otherCurrencies] = await Promise.all([
-    readTitles(snapshot.channel, question.titles === false ? [] : likelyRows(chart, question)),
+    addTitles(snapshot.channel, likelyRows(chart, question), new Map()),
     question.otherCurrencies && tally.otherCurrencies(),
     tally.read(),
   ]);
   return { tally, titles, otherCurrencies };
 }
 
-function likelyRows({ rules }: KnownChart, { kind, under, depth }: Question): string[] {
-  const names: string[] = [];
-  for (const [name, { type }] of Object.entries(rules.chart.accounts)) {
+function likelyRows({ rules }: KnownChart, { kind, under, depth, titles }: Question) {
+  const rows: { account: string }[] = [];
+  for (const [name, { type }] of titles === false ? [] : Object.entries(rules.chart.accounts)) {
     if (name.includes("*") || !reportTypes[kind].includes(type) || !isUnder(name, under)) continue;
-    if (depth === undefined || name.split(":").length <= depth) names.push(name);
-    if (names.length > earlyTitlesMax) return [];
+    if (depth === undefined || name.split(":").length <= depth) rows.push({ account: name });
+    if (rows.length > earlyTitlesMax) return [];
   }
-  return names;
+  return rows;
 }
 
 function isSmall(tally: Tally): boolean {
