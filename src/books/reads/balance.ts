@@ -86,21 +86,18 @@ export class BalanceReader {
     query = this.query,
   ): Promise<Listed> {
     const totals = new Totals();
-    const knownAt = await forEachAccount(
-      this.channel,
-      {
-        currency: query.currency,
-        through: query.through,
-        knownAt: moment,
-        text: selection.prefix,
-        isBalance: true,
-        flags: selection.isSingle ? QueryFlag.exact : 0,
-        tags: [`${sumsTag}${selection.depth}`, ...query.tags],
-      },
-      (name, type, words, at) => {
-        if (selection.has(name)) totals.add(type, words, at);
-      },
-    );
+    const asked = {
+      currency: query.currency,
+      through: query.through,
+      knownAt: moment,
+      text: selection.prefix,
+      isBalance: true,
+      flags: selection.isSingle ? QueryFlag.exact : 0,
+      tags: [`${sumsTag}${selection.depth}`, ...query.tags],
+    };
+    const knownAt = await forEachAccount(this.channel, asked, (name, type, words, at) => {
+      if (selection.has(name)) totals.add(type, words, at);
+    });
     return { selection, totals, knownAt };
   }
 

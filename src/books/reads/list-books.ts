@@ -19,11 +19,8 @@ export async function listBooks(
   send: SendRequest,
   flags = 0,
 ): Promise<{ names: string[]; latest: bigint }> {
-  const page = await new Channel(send, "", "").read({
-    kind: ItemKind.listBooks,
-    flags,
-    limit: levelLatest.booksMax,
-  });
+  const query = { kind: ItemKind.listBooks, flags, limit: levelLatest.booksMax };
+  const page = await new Channel(send, "", "").read(query);
   const names = itemsOf(page, (reader) =>
     textAt(reader.memory, reader.text(bookLimits.bookNameBytes)),
   );

@@ -118,12 +118,11 @@ export async function forEachIn(
   visit: Visit,
   isEnough?: () => boolean,
 ): Promise<void> {
-  await Promise.all(
-    branches.map(({ name, exact }) => {
-      const flags = exact ? QueryFlag.exact : 0;
-      return forEachAccount(snapshot, { ...query, text: name, flags }, visit, isEnough);
-    }),
-  );
+  const read = ({ name, exact }: Branch): Promise<bigint> => {
+    const flags = exact ? QueryFlag.exact : 0;
+    return forEachAccount(snapshot, { ...query, text: name, flags }, visit, isEnough);
+  };
+  await Promise.all(branches.map(read));
 }
 
 /**

@@ -28,12 +28,8 @@ type Place = Pick<Position, "from" | "row">;
 async function accountsOf(channel: ReadChannel, { text = "", currency = 0, knownAt = 0n }: Query) {
   const names: string[] = [];
   const query = { text, currency, knownAt, limit: accountsMax + 1 };
-  const moment = await forEachAccount(
-    channel,
-    query,
-    (name) => void names.push(name),
-    () => names.length > accountsMax,
-  );
+  const isEnough = (): boolean => names.length > accountsMax;
+  const moment = await forEachAccount(channel, query, (name) => void names.push(name), isEnough);
   return { names, moment };
 }
 
@@ -75,26 +71,15 @@ export async function mergePostings(
   const start: Place = { from: query.from!, row: query.row ?? 0 };
   const share = Math.ceil(limit / names.length);
   const lists = names.map((text) => ({ text, next: start, more: true, limit: share }));
+  const nextKeys = async (list: (typeof lists)[number]): Promise<string[]> => {
+    const page = await channel.read({ ...query, ...list.next, text: list.text, limit: list.limit });
+    [list.next, list.more, list.limit] = [page.next, page.more, Math.min(limit, 2 * list.limit)];
+    return itemsOf(page, readPosting).map(({ key }) => key);
+  };
   const seen = new Set<string>();
   let found: Awaited<ReturnType<typeof lookUp>>[] = [];
   for (let asked = lists; asked.length > 0; ) {
-    const keys: string[] = [];
-    await Promise.all(
-      asked.map(async (list) => {
-        const page = await channel.read({
-          ...query,
-          ...list.next,
-          text: list.text,
-          limit: list.limit,
-        });
-        for (const { key } of itemsOf(page, readPosting)) keys.push(key);
-        Object.assign(list, {
-          next: page.next,
-          more: page.more,
-          limit: Math.min(limit, 2 * list.limit),
-        });
-      }),
-    );
+    const keys = (await Promise.all(asked.map(nextKeys))).flat();
     const fresh = keys.filter((key) => !seen.has(key) && seen.add(key));
     found = [...found, ...(await Promise.all(fresh.map(lookUp)))].sort(order).slice(0, limit);
     // Only a list that stands before the last of them can still have an earlier entry.
