@@ -7,8 +7,10 @@
 import { defineLayout } from "../core/layout.ts";
 import { AccountFlag, TransferFlag, transferRecord } from "./records.ts";
 
-/** The kinds of a request's item. */
+/** The kinds of a request's first item. */
 export const FeedStart = { atPosition: 48, atEnd: 49 } as const;
+/** The kind of a second item, which asks for balances. A ledger that cannot add them ignores it. */
+export const feedWantsBalances = 50;
 
 /** The first four are the tables. Among events of the same time, the lower kind comes first. */
 export const FeedKind = {
@@ -18,6 +20,8 @@ export const FeedKind = {
   record: 3,
   /** No event: what a client needs to decode the page's records of one book. */
   book: 4,
+  /** No event: the accounts of the entry before it, with their totals afterwards. */
+  balances: 5,
 } as const;
 export const feedTables = 4;
 

@@ -1,12 +1,12 @@
 /**
- * Adds to the entries of the feed the balances that they left. The feed has only records, so each entry is read by its
- * key, and those reads share requests.
+ * Adds to the entries of the feed the balances that they left. From level 9 on, the ledger puts them into the page.
+ * Below it, each entry is read by its key, and those reads share requests.
  *
  * Invariant: a page and its balances are of one history. After a restore or an undo, the same key may have other balances.
  */
 import type { ExtendedClient } from "../../client/client.ts";
 import { parseCursor } from "../../client/feed/cursor.ts";
-import type { ReadEvents } from "../../client/feed/events.ts";
+import { asksBalances, type ReadEvents } from "../../client/feed/events.ts";
 import type { FeedEvent } from "../../client/feed/types.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { checkReply } from "../../protocol/books/content.ts";
@@ -22,8 +22,8 @@ export const balancesPageEvents = 1000;
 
 type EntryEvent = Extract<FeedEvent, { type: "record" }> & { data: { type: "entry" } };
 
-const isEntry = (event: FeedEvent): event is EntryEvent =>
-  event.type === "record" && event.data.type === "entry";
+const lacksBalances = (event: FeedEvent): event is EntryEvent =>
+  event.type === "record" && event.data.type === "entry" && event.balances === undefined;
 
 export function withBalances(read: ReadEvents, channelOf: (book: string) => Channel): ReadEvents {
   const addTo = (event: EntryEvent, limits: CallOptions): Promise<void> => {
@@ -38,8 +38,8 @@ export function withBalances(read: ReadEvents, channelOf: (book: string) => Chan
   return async (options = {}) => {
     const historyOf = (cursor: string): string => parseCursor(cursor, options.book ?? "").history;
     for (;;) {
-      const page = await read(options);
-      const entries = page.events.filter(isEntry);
+      const page = await read({ ...options, ...{ [asksBalances]: true } });
+      const entries = page.events.filter(lacksBalances);
       if (entries.length === 0) return page;
       const adding = lookUpAll(entries, (event) => addTo(event, options));
       const [added] = await Promise.allSettled([adding]);

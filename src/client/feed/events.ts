@@ -23,6 +23,9 @@ type Send = (make: () => Request<Memory>, options: CallOptions) => Promise<Memor
 const pauseMsMin = 5;
 const pauseMsMax = 200;
 
+/** An option that only the library sets, because it must itself add what the ledger leaves out. */
+export const asksBalances = Symbol("asksBalances");
+
 const optionNames = ["after", "book", "limit", "signal", "timeoutMs"];
 
 /** A misspelt `after` would deliver everything again, so an unknown option is an error. */
@@ -41,12 +44,8 @@ function queryOf(options: FeedOptions, limitMin: number): FeedQuery {
       `limit must be a whole number from ${limitMin} to ${feedEventsMax}, got ${shown(limit)}`,
     );
   const atEnd = after === "now";
-  return {
-    book: book ?? "",
-    after: atEnd || after === undefined ? null : parseCursor(after, book ?? ""),
-    atEnd,
-    limit,
-  };
+  const cursor = atEnd || after === undefined ? null : parseCursor(after, book ?? "");
+  return { book: book ?? "", after: cursor, atEnd, limit, balances: asksBalances in options };
 }
 
 export async function readEvents(send: Send, options: FeedOptions = {}): Promise<FeedPage> {

@@ -3,9 +3,8 @@
 import { HistoryChanged } from "../../core/request-error.ts";
 import { u64WriteNumber } from "../../core/u128.ts";
 import { checkReply } from "../../protocol/books/content.ts";
-import type { Currencies } from "../../protocol/books/decode.ts";
-import { placedRecordAt } from "../../protocol/books/decode.ts";
-import { roomMax, writeEnvelopeHead } from "../../protocol/books/envelope.ts";
+import { type Currencies, lastBalances, placedRecordAt } from "../../protocol/books/decode.ts";
+import { itemHeadWords, roomMax, writeEnvelopeHead } from "../../protocol/books/envelope.ts";
 import {
   BookStatus,
   bookLimits,
@@ -13,6 +12,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { movedAccount } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { allocateWords, textAt, WordReader, WordWriter } from "../../protocol/books/words.ts";
 import {
@@ -21,6 +21,7 @@ import {
   feedPageLayout,
   feedQueryLayout,
   feedTables,
+  feedWantsBalances,
   isImportedMark,
   markOf,
 } from "../../protocol/feed.ts";
@@ -38,6 +39,8 @@ export interface FeedQuery {
   readonly after: Cursor | null;
   readonly atEnd: boolean;
   readonly limit: number;
+  /** Only a ledger from level 9 on adds them. */
+  readonly balances?: boolean;
 }
 
 const field = feedPageLayout.word;
@@ -46,9 +49,9 @@ const rowWords = transferRecord.size / 4;
 const timeWord = transferRecord.word.timestamp;
 
 /** Its result is a copy of the reply, so that decoding cannot throw inside the session. */
-export function feedRequestOf({ book, after, atEnd, limit }: FeedQuery): Request<Memory> {
+export function feedRequestOf({ book, after, atEnd, limit, balances }: FeedQuery): Request<Memory> {
   const writer = new WordWriter().open(allocateWords(2 * cellWords));
-  writeEnvelopeHead(writer, { rows: roomMax, items: 1, book });
+  writeEnvelopeHead(writer, { rows: roomMax, items: balances ? 2 : 1, book });
   writer.word(atEnd ? FeedStart.atEnd : FeedStart.atPosition);
   writer.word(feedQueryLayout.size / 4);
   const queryAt = writer.reserve(feedQueryLayout.size / 4);
@@ -57,6 +60,7 @@ export function feedRequestOf({ book, after, atEnd, limit }: FeedQuery): Request
     u64WriteNumber(writer.memory.words, queryAt + query.position + 2 * kind, row);
   writer.set(queryAt + query.check, after?.check ?? 0);
   writer.set(queryAt + query.limit, limit);
+  if (balances) writer.set(writer.reserve(itemHeadWords), feedWantsBalances);
   const cells = Math.ceil(writer.at / cellWords);
   return {
     operation: Operation.readFeed,
@@ -96,42 +100,38 @@ export function decodePage(memory: Memory, { book, after, limit }: FeedQuery): F
   const events = decodeEvents(memory, reader, cursor);
   checkReply(events.length === count);
   const remaining = Number(wideAt(field.remaining));
-  return {
-    events,
-    cursor: cursor.text,
-    remaining,
-    nextTimestamp: remaining > 0 ? wideAt(field.nextTime) : undefined,
-  };
+  const nextTimestamp = remaining > 0 ? wideAt(field.nextTime) : undefined;
+  return { events, cursor: cursor.text, remaining, nextTimestamp };
 }
 
 function decodeEvents(memory: Memory, reader: WordReader, cursor: CursorWriter): FeedEvent[] {
   const { words, wide } = memory;
   const books = new Map<number, Currencies & { name: string }>();
   const events: FeedEvent[] = [];
+  let book!: Currencies & { name: string };
   while (!reader.finished) {
-    const kind = reader.word(FeedKind.book);
+    const kind = reader.word(FeedKind.balances);
     const length = reader.word();
     const at = reader.skip(length);
     checkReply(reader.sound && length % 2 === 0);
     if (kind === FeedKind.book) {
       books.set(words[at]!, readBook(new WordReader().open(memory, at + 1, at + length)));
+    } else if (kind === FeedKind.balances) {
+      const last = events.at(-1) as FeedEvent & { type: "record" };
+      const size = words[at]! * movedAccount.words;
+      checkReply(last?.data.type === "entry" && size < length);
+      const accounts = new WordReader().open(memory, at + 1, at + 1 + size);
+      last.balances = lastBalances(accounts, last.data.recorded, book);
     } else if (kind === FeedKind.record) {
       const from = at + 2;
-      const book = books.get(words[from + head.book]!)!;
-      checkReply(
-        book !== undefined && 2 + Math.max(recordHeadWords, words[from + head.words]!) <= length,
-      );
+      book = books.get(words[from + head.book]!)!;
+      const size = Math.max(recordHeadWords, words[from + head.words]!);
+      checkReply(book !== undefined && 2 + size <= length);
       cursor.advance(kind, markOf(kind, words, from + head.time), Number(wide[at / 2]));
       const timestamp = wide[(from + head.time) / 2]!;
       const data = placedRecordAt(memory, from, book);
-      events.push({
-        type: "record",
-        id: cursor.id,
-        cursor: cursor.text,
-        timestamp,
-        data,
-        book: book.name,
-      });
+      const { id, text } = cursor;
+      events.push({ type: "record", id, cursor: text, timestamp, data, book: book.name });
     } else {
       checkReply(length === (kind === FeedKind.expiry ? 2 + rowWords : rowWords));
       events.push(plainEvent(memory, at, kind, cursor));
@@ -143,20 +143,14 @@ function decodeEvents(memory: Memory, reader: WordReader, cursor: CursorWriter):
 function plainEvent(memory: Memory, at: number, kind: number, writer: CursorWriter): FeedEvent {
   writer.advance(kind, markOf(kind, memory.words, kind === FeedKind.expiry ? at : at + timeWord));
   const { id, text: cursor } = writer;
-  if (kind === FeedKind.expiry)
-    return {
-      type: "expiry",
-      id,
-      cursor,
-      timestamp: memory.wide[at / 2]!,
-      data: readTransfer(memory, at + 2),
-    };
   if (kind === FeedKind.account) {
     const data = readAccount(memory, at);
     return { type: "account", id, cursor, timestamp: data.timestamp, data };
   }
-  const data = readTransfer(memory, at);
-  return { type: "transfer", id, cursor, timestamp: data.timestamp, data };
+  const isExpiry = kind === FeedKind.expiry;
+  const data = readTransfer(memory, isExpiry ? at + 2 : at);
+  const timestamp = isExpiry ? memory.wide[at / 2]! : data.timestamp;
+  return { type: isExpiry ? "expiry" : "transfer", id, cursor, timestamp, data };
 }
 
 function readBook(reader: WordReader): Currencies & { name: string } {

@@ -53,16 +53,13 @@ class Lists {
   }
 }
 
-export async function readWholeLists(
-  read: (query: FeedQuery) => Promise<FeedPage>,
-  query: FeedQuery,
-): Promise<FeedPage> {
+type Read = (query: FeedQuery) => Promise<FeedPage>;
+
+export async function readWholeLists(read: Read, query: FeedQuery): Promise<FeedPage> {
   for (;;) {
     const page = await read(query);
     try {
-      return await completed(page, (cursor, limit) =>
-        read({ book: query.book, after: parseCursor(cursor, query.book), atEnd: false, limit }),
-      );
+      return await completed(page, read, query);
     } catch (error) {
       // Its `resume` would skip this page.
       if (!(error instanceof HistoryChanged)) throw error;
@@ -70,10 +67,7 @@ export async function readWholeLists(
   }
 }
 
-async function completed(
-  page: FeedPage,
-  readAfter: (cursor: string, limit: number) => Promise<FeedPage>,
-): Promise<FeedPage> {
+async function completed(page: FeedPage, read: Read, query: FeedQuery): Promise<FeedPage> {
   const lists = new Lists();
   for (const event of page.events) lists.add(event);
   const { events, openAt } = lists;
@@ -81,7 +75,8 @@ async function completed(
   let last = page;
   let taken = page.events.length;
   for (let limit = firstLook; lists.openAt === openAt && last.remaining > 0; limit *= 16) {
-    last = await readAfter(last.cursor, Math.min(limit, feedEventsMax));
+    const after = parseCursor(last.cursor, query.book);
+    last = await read({ ...query, after, atEnd: false, limit: Math.min(limit, feedEventsMax) });
     for (taken = 0; taken < last.events.length && lists.openAt === openAt; taken += 1)
       lists.add(last.events[taken]!);
   }

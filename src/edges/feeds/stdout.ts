@@ -1,13 +1,14 @@
 /** JSON Lines on stdout. The cursor moves once a file has the lines on disk, or a pipe has taken them. */
 import {
   closeSync,
-  fdatasyncSync,
+  fdatasync,
   fstatSync,
   openSync,
   readSync,
   statSync,
   writeFileSync,
 } from "node:fs";
+import { promisify } from "node:util";
 import { UserError } from "../../core/user-error.ts";
 import type { CursorStore } from "./cursor-file.ts";
 import { eventJson } from "./event-json.ts";
@@ -55,10 +56,10 @@ export function stdoutSink(file: CursorStore | undefined): EventSink {
   };
 }
 
-/** `process.stdout` would ignore a short write to a full disk. */
+/** `process.stdout` would ignore a short write to a full disk. The next page is decoded while the disk flushes. */
 async function putInFile(text: string): Promise<void> {
   writeFileSync(stdout, text);
-  fdatasyncSync(stdout);
+  await promisify(fdatasync)(stdout);
 }
 
 function putInStream(text: string): Promise<void> {

@@ -17,7 +17,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import { movedAccount, statementRow } from "../../protocol/books/items.ts";
+import { statementRow } from "../../protocol/books/items.ts";
 import { listBits } from "../../protocol/books/marks.ts";
 import { outcomeOf } from "../../protocol/books/remainders.ts";
 import { textWords } from "../../protocol/books/words.ts";
@@ -39,7 +39,7 @@ import { NameGaps } from "./name-gaps.ts";
 import { OpenHolds } from "./open-holds.ts";
 import type { Page } from "./page.ts";
 import type { BookParts } from "./parts.ts";
-import { postingLayout, postingWords } from "./postings.ts";
+import { postingLayout, postingWords, writeMovedAccount } from "./postings.ts";
 import { cellsFor, chunkRecords, type LoadedRecords } from "./records.ts";
 import { RemainderReads } from "./remainder-reads.ts";
 import { writeAsStated, writeForMerging } from "./shared/reads.ts";
@@ -182,13 +182,8 @@ export class ListRecords {
     ) {
       const wanted = Math.min(chunkRows, end - next);
       const count = yield* disk.fetchRun(disk.books.postings, next, wanted, postings);
-      for (let at = 0; at < count * postingWords; at += postingWords) {
-        const to = reply.reserve(movedAccount.words);
-        reply.set(to + movedAccount.kind, postings[at + posting.flags]! >>> 8);
-        reply.put(to + movedAccount.held, postings, at + posting.held, 4);
-        reply.put(to + movedAccount.debits, postings, at + posting.debits, 4);
-        reply.put(to + movedAccount.credits, postings, at + posting.credits, 4);
-      }
+      for (let at = 0; at < count * postingWords; at += postingWords)
+        writeMovedAccount(reply, postings, at);
     }
     this.page.keep();
   }

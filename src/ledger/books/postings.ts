@@ -4,6 +4,8 @@
  */
 import { defineLayout } from "../../core/layout.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
+import { movedAccount } from "../../protocol/books/items.ts";
+import type { WordWriter } from "../../protocol/books/words.ts";
 import type { SortedIndex } from "../store.ts";
 import { keyHigh, keyLow, PostingList, postingTerm } from "./keys.ts";
 
@@ -34,6 +36,15 @@ export const PostingFlag = {
   /** It posts on a later day than any before it. */
   opensDay: 2,
 } as const;
+
+/** Answers with the account of the posting at words[at], as `post_entries` has done. */
+export function writeMovedAccount(reply: WordWriter, words: Uint32Array, at: number): void {
+  const to = reply.reserve(movedAccount.words);
+  reply.set(to + movedAccount.kind, words[at + field.flags]! >>> 8);
+  reply.put(to + movedAccount.held, words, at + field.held, 4);
+  reply.put(to + movedAccount.debits, words, at + field.debits, 4);
+  reply.put(to + movedAccount.credits, words, at + field.credits, 4);
+}
 
 export function indexPosting(
   index: SortedIndex,

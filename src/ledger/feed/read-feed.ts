@@ -11,13 +11,14 @@
 import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, u64WriteNumber, wordRange } from "../../core/u128.ts";
-import { itemHeadWords } from "../../protocol/books/envelope.ts";
+import { itemEnd, itemHeadWords } from "../../protocol/books/envelope.ts";
 import { BookStatus } from "../../protocol/books/format.ts";
 import {
   FeedStart,
   feedEventsMax,
   feedPageLayout,
   feedQueryLayout,
+  feedWantsBalances,
   markOf,
 } from "../../protocol/feed.ts";
 import type { Work } from "../books/disk.ts";
@@ -65,7 +66,7 @@ export class ReadFeed {
   }
 
   private *answer(): Work<number> {
-    const { memory, itemsAt, bookAt } = this.parts.envelope;
+    const { memory, items, itemsAt, bookAt } = this.parts.envelope;
     const { words } = memory;
     const at = itemsAt + itemHeadWords;
     const atEnd = words[itemsAt] === FeedStart.atEnd;
@@ -76,7 +77,8 @@ export class ReadFeed {
     if (!sound) return BookStatus.malformed;
     const book = this.parts.findBook();
     if (book === null && words[bookAt] !== 0) return BookStatus.unknownBook;
-    this.records.select(book);
+    const wantsBalances = items > 1 && words[itemEnd(words, itemsAt)] === feedWantsBalances;
+    this.records.select(book, wantsBalances && this.parts.disk.store.settings.level.feedsBalances);
     this.sources = book === null ? this.all : [this.records];
     this.head.fill(0);
     let check = 0;

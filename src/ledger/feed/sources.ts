@@ -16,6 +16,7 @@ import { chunkRecords } from "../books/records.ts";
 import { TermWalk } from "../books/term-walk.ts";
 import { accountClosedBit } from "../ledger-state.ts";
 import { recordConstants } from "../record-constants.ts";
+import { EntryBalances } from "./entry-balances.ts";
 
 const { recordWords, expiryWords, timestampWord, codeFlagsWord, accountBalancesWord } =
   recordConstants;
@@ -174,6 +175,9 @@ export class RecordSource extends Source {
   private readonly byTime: TermWalk;
   private readonly byBook: TermWalk;
   private readonly introduced = new Set<number>();
+  private addsBalances = false;
+  /** Most ledgers are never asked for balances, so they need no memory for them. */
+  private balances: EntryBalances | null = null;
 
   constructor(private readonly parts: BookParts) {
     super(FeedKind.record, parts.loaded.memory.words);
@@ -182,8 +186,10 @@ export class RecordSource extends Source {
   }
 
   /** Begins a page. @param book - Null for all. */
-  select(book: Book | null): void {
+  select(book: Book | null, addsBalances: boolean): void {
     this.book = book;
+    this.addsBalances = addsBalances;
+    if (addsBalances) this.balances ??= new EntryBalances(this.parts);
     this.time.fill(0);
     this.introduced.clear();
   }
@@ -226,6 +232,7 @@ export class RecordSource extends Source {
     }
     this.next = 0;
     this.count = count === 0 ? 0 : yield* this.parts.loaded.loadAll(rows, count);
+    if (this.addsBalances) this.count = yield* this.balances!.load(this.count);
   }
 
   write(reply: WordWriter): void {
@@ -238,6 +245,7 @@ export class RecordSource extends Source {
     reply.wide(this.rows[this.next]! + 1);
     reply.copy(words, at, length);
     reply.zeros(length & 1);
+    if (this.addsBalances) this.balances!.write(reply, this.next);
   }
 
   private introduce(reply: WordWriter, number: number): void {

@@ -259,7 +259,7 @@ function recordedAt(memory: Words, at: number): Recorded {
   const { words } = memory;
   const poster = posterAt(words, at);
   return {
-    recorded: momentText(wideAt(words, at + head.time)),
+    recorded: momentAt(words, at + head.time),
     by: textAt(memory, poster),
     verified: (words[poster]! & posterVerified) !== 0,
   };
@@ -338,8 +338,16 @@ export function leftBy(reader: WordReader, lines: number): bigint[] {
 export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, "replayed"> {
   // No copy, which `nettingEntries` would not know.
   const entry = readEntry(reader, chart);
-  const balances = balancesOf(reader, entry.recorded, namesOf(view.moves), chart);
-  return Object.assign(entry, { balances });
+  return Object.assign(entry, { balances: lastBalances(reader, entry.recorded, chart) });
+}
+
+/** Of the entry that was decoded last, from a reader of nothing but its accounts. */
+export function lastBalances(
+  reader: WordReader,
+  recorded: Moment,
+  chart: Currencies,
+): Posted["balances"] {
+  return balancesOf(reader, recorded, namesOf(view.moves), chart);
 }
 
 /** With its place in a list, which a copy of the record would not have. */
