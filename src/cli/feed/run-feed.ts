@@ -60,9 +60,11 @@ export async function runFeed(values: FeedValues, terminal: Terminal): Promise<v
     const database =
       kind === "PostgreSQL" ? await databaseOf(to, schema, timeoutMs, banOf(values)) : undefined;
     const pageLimit = webhook && pageLimitOf(webhook.batch);
-    const limit = balances
-      ? Math.min(balancesPageEvents, pageLimit ?? Number.POSITIVE_INFINITY)
-      : pageLimit;
+    // Each page costs stdout a flush, so that takes the largest pages.
+    const limit =
+      webhook && balances
+        ? Math.min(balancesPageEvents, pageLimit ?? Number.POSITIVE_INFINITY)
+        : pageLimit;
     const readerOf = balances ? readWithBalances : undefined;
     await runJob(values, terminal, timeoutMs, (link, log) => ({
       source: eventSource(link, { after, resume, book, limit, readerOf, wants }),
