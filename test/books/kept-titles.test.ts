@@ -2,6 +2,7 @@
  * All pages of a general ledger have the figures of its first page's moment, and each has the titles of its own. The list
  * keeps titles from page to page, which must never show.
  */
+import { EventEmitter, once } from "node:events";
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Books, type GeneralLedgerEntry, openBooks } from "../../src/books/index.ts";
@@ -124,20 +125,20 @@ test("a slow page leaves no outdated title for the pages that have overtaken it"
   const list = books.generalLedger();
   const { next: after } = await list.page({ limit: 1 });
   const { read } = Channel.prototype;
-  const [answered, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const steps = new EventEmitter();
   const spy = spyOnReads().mockImplementation(async function (this: Channel, query, limits) {
     const page = await read.call(this, query, limits);
     if (query.text !== bob) return page;
-    answered.resolve();
-    await released.promise;
+    steps.emit("answered");
+    await once(steps, "released");
     return page;
   });
   const slow = list.page({ after, limit: 1 });
-  await answered.promise;
+  await once(steps, "answered");
   spy.mockRestore();
   await books.update(bob, { title: "Bob" });
   expect(titlesOf((await list.page({ after, limit: 1 })).items, bob)).toEqual(["Bob"]);
-  released.resolve();
+  steps.emit("released");
   expect(titlesOf((await slow).items, bob)).toEqual([undefined]);
   expect(titlesOf((await list.page({ after, limit: 1 })).items, bob)).toEqual(["Bob"]);
 });
