@@ -104,8 +104,10 @@ test("a restore in the middle of a list offers no cursor behind undelivered even
   await expect(reading).rejects.toMatchObject({ resume: "at the page" });
 });
 
-test("balances are those of the page's history", async () => {
-  const [before, after] = [await openShop(), await openShop()];
+test("balances that are looked up are those of the page's history", async () => {
+  // A later level puts the balances into the page itself.
+  const open = () => openShop(":memory:", { levelMax: 8 });
+  const [before, after] = [await open(), await open()];
   await before.books.post("pay", { lines: [line(ada, bob, 1)] });
   await after.books.post("early", { lines: [line(ada, fees, 50)] });
   const paid = await after.books.post("pay", { lines: [line(ada, bob, 1)] });
