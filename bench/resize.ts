@@ -1,6 +1,6 @@
 /**
  * Whether a cluster that has grown from an embedded file posts as fast as a freshly formatted one. The last release
- * writes the file, and the commands of docs/operating/resize.md make three replicas of it. The fresh cluster gets the
+ * writes the file, and the commands of docs/operating/replace.md make three replicas of it. The fresh cluster gets the
  * same entries. Then the two take turns.
  *
  * Usage: node scripts/bench.mjs resize [OPTIONS]
@@ -45,7 +45,7 @@ async function fill(books: Books, orders: Orders): Promise<void> {
 }
 
 async function createCluster(name: "grown" | "fresh") {
-  const steps = await ManualSteps.of("docs/operating/resize.md");
+  const steps = await ManualSteps.of("docs/operating/replace.md", "## Resize");
   const orders = new ApplicationOrders(10_000);
   if (name === "grown") {
     const embedded = await releasedLibrary(lastRelease).openBooks(steps.path("ledger.pacioli"));

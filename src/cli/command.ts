@@ -12,6 +12,7 @@ import {
 export interface Command {
   readonly name: string;
   readonly summary: string;
+  readonly options: OptionTable;
   /** @param topic - One of the command's actions. Undefined if it has no such action. */
   helpOn(topic: string): string | undefined;
   help(): string;
@@ -45,6 +46,7 @@ export function defineCommand<const Table extends OptionTable>(spec: CommandSpec
   return {
     name: spec.name,
     summary: spec.summary,
+    options: spec.options,
     helpOn,
     help: () => helpText(spec),
     async run(args, terminal) {

@@ -64,7 +64,7 @@ const byTask: Readonly<Record<string, readonly Command[]>> = {
   "Examine Pacioli itself": [benchmarkCommand, simulateCommand, versionCommand],
 };
 
-const commands = Object.values(byTask).flat();
+export const commands = Object.values(byTask).flat();
 const names = commands.map((command) => command.name);
 
 function overview(): string {

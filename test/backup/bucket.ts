@@ -53,7 +53,7 @@ export async function startStore() {
     log = (log + chunk).slice(-8192);
   });
   return {
-    /** As docs/operating/off-site.md names them. With a key, rclone asks no metadata service for one. */
+    /** As docs/operating/backup.md names them. With a key, rclone asks no metadata service for one. */
     variables: {
       S3_ENDPOINT: `http://127.0.0.1:${ports[0]}`,
       S3_REGION: "us-east-1",

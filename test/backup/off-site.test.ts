@@ -1,4 +1,4 @@
-/** Runs the scripts of docs/operating/off-site.md as they stand, except that `/backup` is in a temporary folder. */
+/** Runs the scripts of docs/operating/backup.md as they stand, except that `/backup` is in a temporary folder. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { readCatalog } from "../../src/backup/catalog.ts";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { all, chart, line, openShop } from "../books/shop.ts";
-import { pagesIn } from "../docs/pages.ts";
+import { blocksFrom } from "../docs/pages.ts";
 import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import {
   cleanUp,
@@ -24,9 +24,10 @@ import { programs, startStore } from "./bucket.ts";
 
 afterAll(cleanUp);
 
-const [setUp, upload, check, restore] = pagesIn("docs/operating/off-site.md")[0]!.blocks.map(
-  ({ text }) => text,
-) as [string, string, string, string];
+const [setUp, upload, check, restore] = blocksFrom(
+  "docs/operating/backup.md",
+  "## An encrypted copy off site",
+).map(({ text }) => text) as [string, string, string, string];
 
 /** A home folder, a `/backup`, and a shell that sees only the given variables. */
 class Machine {

@@ -108,24 +108,6 @@ describe("help", () => {
     expect(out).toContain("[256; with --development 64]");
     expect((await pacioli("start", "--help")).out).toContain("--backend=auto|uring|portable");
   });
-
-  test("the reference in docs has every option of the commands for operators", async () => {
-    const docs = readFileSync(join("docs", "operating", "command-line.md"), "utf8");
-    const sectionOf = (title: string) => docs.split(`## ${title}\n`)[1]?.split("\n## ")[0] ?? "";
-    for (const name of names) {
-      const own = sectionOf(name);
-      const section = own.includes("(#tls-options)") ? own + sectionOf("TLS options") : own;
-      const { out } = await pacioli(name, "--help");
-      const options = [...out.matchAll(/^ {2}(--[a-z-]+)/gm)].map((match) => match[1]!);
-      expect(options.length, name).toBeGreaterThan(0);
-      // The tools for developers leave their options to the help.
-      if (name === "benchmark" || name === "simulate") {
-        expect(own).toContain(`\`pacioli ${name} --help\``);
-        continue;
-      }
-      for (const option of options) expect(section, `${name} ${option}`).toContain(`\`${option}`);
-    }
-  });
 });
 
 describe("versions", () => {

@@ -43,7 +43,7 @@ test("every deployment has an access file, in which the backup has its right", (
   ]);
 });
 
-const systemdPage = readFileSync("docs/operating/systemd.md", "utf8");
+const systemdPage = readFileSync("docs/operating/deploy.md", "utf8");
 
 test("the systemd page installs this release's package where the units run it", () => {
   const { name, version, bin } = JSON.parse(readFileSync("package.json", "utf8"));
@@ -70,7 +70,7 @@ test("Kubernetes replaces replicas only through their disruption budget", () => 
   expect(objects.find((text) => text.includes("kind: PodDisruptionBudget"))).toContain(
     "maxUnavailable: 1",
   );
-  expect(readFileSync("docs/operating/kubernetes.md", "utf8")).not.toMatch(
+  expect(readFileSync("docs/operating/deploy.md", "utf8")).not.toMatch(
     /kubectl rollout .*statefulset\/pacioli\s/,
   );
 });

@@ -40,6 +40,13 @@ export function pagesIn(name: string): Page[] {
   return files.map(readPage);
 }
 
+/** The code blocks of a page from a heading on, such as `## Resize`. */
+export function blocksFrom(name: string, heading: string): Block[] {
+  const start = readFileSync(join(projectRoot, name), "utf8").split("\n").indexOf(heading);
+  if (start < 0) throw new Error(`${name} has no heading '${heading}'`);
+  return pagesIn(name)[0]!.blocks.filter(({ line }) => line > start);
+}
+
 function readPage(path: string): Page {
   const prose: string[] = [];
   const blocks: Block[] = [];

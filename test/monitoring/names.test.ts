@@ -1,4 +1,4 @@
-/** The manual, the alert rules and the dashboard name only metrics that exist, and the manual lists all of them. */
+/** The manual, the alert rules and the dashboard name only metrics that exist. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Counters } from "../../src/core/counters.ts";
@@ -29,7 +29,6 @@ const registries = [
   })),
 ];
 const metrics = registries.flatMap((registry) => registry.getMetricsAsArray());
-const names = new Set(metrics.map(({ name }) => name));
 const series = new Set(
   metrics.flatMap(({ name, type }) =>
     String(type) === "histogram"
@@ -49,15 +48,6 @@ test("every metric that a file of docs/operating/ names exists", () => {
   const named = texts.flatMap(namesIn);
   expect(dashboardQueries.flatMap(namesIn).length).toBeGreaterThan(30);
   expect(named.filter((name) => !series.has(name))).toEqual([]);
-});
-
-test("the manual lists every metric with its labels", () => {
-  const listed = rows.flatMap(([, first, second]) =>
-    namesIn(first!).map((name) => [name, second!.match(/\w+/g) ?? []] as const),
-  );
-  expect(listed.map(([name]) => name).sort()).toEqual([...names].sort());
-  const labels = metrics.map((metric) => [metric.name, Reflect.get(metric, "labelNames")]);
-  expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(labels));
 });
 
 test.each([

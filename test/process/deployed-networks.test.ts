@@ -99,9 +99,7 @@ test.each([
   ["[ $pauses -ge 3 ]", "pacioli-0\npacioli-1\npacioli-2\n"],
   ["false", "gave up at pacioli-0\n"],
 ])("the manual's restart loop for Kubernetes ends if an eviction needs %s", (allowed, output) => {
-  const [loop] = /^for pod in .*?^done/ms.exec(
-    readFileSync("docs/operating/kubernetes.md", "utf8"),
-  )!;
+  const [loop] = /^for pod in .*?^done/ms.exec(readFileSync("docs/operating/deploy.md", "utf8"))!;
   const script = `pauses=0
     sleep() { pauses=$((pauses + 1)); [ $pauses -lt 1000 ] || exit 1; }
     kubectl() { read body; ${allowed} && echo $pod; }

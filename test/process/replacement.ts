@@ -21,7 +21,7 @@ export class Replacement {
 
   /** Starts the cluster at its old addresses. */
   static async begin(development: boolean): Promise<Replacement> {
-    const steps = await ManualSteps.of("docs/operating/replace.md");
+    const steps = await ManualSteps.of("docs/operating/replace.md", "### Change its address");
     const run = new Replacement(steps, development);
     for (const replica of run.hosts) {
       format(steps.path(`${replica}.pacioli`), {

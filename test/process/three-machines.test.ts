@@ -21,7 +21,10 @@ afterAll(cleanUp);
 
 const page = pagesIn("docs/operating/clusters.md")[0]!;
 const lines = page.blocks.flatMap(({ text }) => text.replaceAll("\\\n", "").trim().split("\n"));
-const commands = lines.slice(lines.findIndex((line) => line.includes("pacioli certificates")));
+const commands = lines.slice(
+  lines.findIndex((line) => line.includes("pacioli certificates")),
+  lines.findIndex((line) => line.includes("pacioli switchover")),
+);
 
 test(
   "three machines serve the wallets, and give a fourth nothing",

@@ -305,7 +305,7 @@ class UpgradeRun {
     await this.cluster.end(member, how);
   }
 
-  /** Waits as docs/operating/maintenance.md says. Stopping the next replica earlier would stall the clients. */
+  /** Waits as docs/operating/clusters.md says. Stopping the next replica earlier would stall the clients. */
   private async untilCaughtUp(replica: number): Promise<void> {
     const { cluster, load, probe } = this;
     const calm = setTimeout(() => {

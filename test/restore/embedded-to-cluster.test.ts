@@ -1,5 +1,5 @@
 // @module-tag nightly
-/** The story of docs/operating/resize.md, with its commands as written. bench/resize.ts compares the speed. */
+/** The story of docs/operating/replace.md, with its commands as written. bench/resize.ts compares the speed. */
 import { afterAll, expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
@@ -40,7 +40,7 @@ async function answersOf(books: Books): Promise<unknown[]> {
 }
 
 test("a default embedded file of the last release becomes a production cluster for many clients", async () => {
-  const steps = await ManualSteps.of("docs/operating/resize.md");
+  const steps = await ManualSteps.of("docs/operating/replace.md", "## Resize");
   const released = releasedLibrary(lastRelease);
   const embedded = await released.openBooks(steps.path("ledger.pacioli"));
   await embedded.define({

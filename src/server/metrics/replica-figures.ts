@@ -1,6 +1,6 @@
 /**
  * The metrics that are read from a replica: one table row for each, with its name, its help text and how to read it.
- * docs/operating/monitoring.md lists them, and a test keeps both lists equal.
+ * scripts/operating-tables.mjs lists them in docs/operating/monitoring.md.
  *
  * Invariants:
  * - Reading changes nothing, and works in every status of the replica, also while it opens and after it has stopped.

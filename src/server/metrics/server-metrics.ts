@@ -144,14 +144,14 @@ export class ServerMetrics {
     const withEvents = meter.operations.filter(({ hasEvents }) => hasEvents);
     addCounter(
       registry,
-      { name: "pacioli_requests_total", help: "Requests queued as the primary.", labels },
+      { name: "pacioli_requests_total", help: "Requests that this replica has served.", labels },
       () => meter.operations.map(({ name, requests }) => [{ operation: name }, requests]),
     );
     addCounter(
       registry,
       {
         name: "pacioli_events_total",
-        help: "Accounts, transfers, ids, filters or items of books in them.",
+        help: "Accounts, transfers, ids, filters or items of books in requests.",
         labels,
       },
       () => withEvents.map(({ name, events }) => [{ operation: name }, events]),

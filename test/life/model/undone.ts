@@ -1,5 +1,5 @@
 /**
- * What an undo must give (docs/operating/undo.md): every event happens again at its old hour, except the named ones.
+ * What an undo must give (docs/operating/restore.md): every event happens again at its old hour, except the named ones.
  *
  * Invariants: a refusal stays one. An acknowledged key stays used. An entry that stays has its old amounts. It is
  * dropped only if a rule now refuses it, or if it takes all that is left of another and that has changed. A version that

@@ -3,7 +3,7 @@ import { strictEqual } from "node:assert";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { pagesIn } from "../../docs/pages.ts";
+import { blocksFrom } from "../../docs/pages.ts";
 import { freePorts } from "../ports.ts";
 import { wordsOf } from "../shell-words.ts";
 import { mainScript, ServerProcess, temporaryFolder } from "./server.ts";
@@ -17,8 +17,8 @@ export class ManualSteps {
     readonly ports: readonly number[],
   ) {}
 
-  static async of(page: string): Promise<ManualSteps> {
-    const lines = pagesIn(page)[0]!.blocks.flatMap(({ text }) =>
+  static async of(page: string, heading: string): Promise<ManualSteps> {
+    const lines = blocksFrom(page, heading).flatMap(({ text }) =>
       text.replaceAll("\\\n", "").split("\n"),
     );
     return new ManualSteps(lines, await freePorts(10));
@@ -28,7 +28,7 @@ export class ManualSteps {
     return join(this.folder, name);
   }
 
-  /** The page's first use of a command. */
+  /** The first use of a command after the heading. */
   line(command: string): string {
     return this.lines.find((line) => line.startsWith(`pacioli ${command} `))!;
   }
