@@ -1,6 +1,6 @@
 # The image of a replica or the backup. From the project's folder:
 #   docker build -f deploy/Dockerfile -t pacioli .
-# docs/operating/containers.md and kubernetes.md say how to run it.
+# docs/operating/deploy.md says how to run it.
 FROM node:24-bookworm AS build
 WORKDIR /source
 COPY . .

@@ -1,4 +1,36 @@
-# A replica, the backup, a gateway or a feed: see docs/operating/containers.md. The variables come from `.env`.
+# A replica, the backup, a gateway or a feed: see docs/operating/deploy.md. The variables come from `.env`.
+#
+# Check:
+# On the backup's machine, `docker compose exec backup pacioli backup status /data/backup` shows the latest restorable time.
+#
+# Restart or upgrade:
+# For an upgrade, load the new image first. Then run this on one machine at a time. It returns once the
+# replica is ready, or fails after about 90 s; then wait until `docker ps` shows `healthy`.
+#     curl -fsS --fail-early http://10.0.0.{1,2,3}:9301/readyz && docker compose up -d --force-recreate --wait replica
+# It restarts nothing unless all replicas are ready.
+#
+# Replace a machine:
+# Install and configure the new machine, with the old one's address and certificate. Use `recover`, never `format`.
+# Also keep the other two running until it is ready. After a resize,
+# add the options that it printed, such as `--clients-max=1024`:
+#     cd /etc/pacioli && . ./.env
+#     docker volume create pacioli-data
+#     docker compose run --rm replica recover --cluster=$CLUSTER --replica=$REPLICA --replica-count=3 /data/$REPLICA.pacioli
+#     docker compose up -d replica
+#
+# Restore:
+# These are the steps of docs/operating/restore.md, in Bash. First stop your applications, and let
+# the backup catch up. Add `--until` or more sources as described there.
+# `docker volume inspect pacioli-data` shows a volume's folder as `Mountpoint`.
+# 1. On each replica's machine, run `docker compose stop replica`, and move the data file out of `pacioli-data`.
+# 2. On the backup's machine, make the three files in `pacioli-backup`:
+#     docker compose stop backup
+#     old=/data/backup-$(date -u +%FT%H%M%S)
+#     docker compose run --rm --entrypoint mv backup -T /data/backup $old
+#     docker compose run --rm backup restore --from=$old /data/{0,1,2}.pacioli
+# 3. Copy each file into `pacioli-data` on its machine. There, run `chown 1000` on it and `docker compose up -d replica`.
+# 4. Once every replica is ready, run `docker compose up -d backup` on the backup's machine, and start your
+#    applications.
 name: pacioli
 
 x-common: &common

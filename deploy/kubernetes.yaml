@@ -1,5 +1,51 @@
-# Three replicas and a continuous backup: see docs/operating/kubernetes.md.
+# Three replicas and a continuous backup: see docs/operating/deploy.md.
 # Set the image (three places), the cluster id and the volumes' sizes.
+#
+# Check:
+# This shows three replicas as `ready`, and the latest restorable time:
+#     kubectl exec pacioli-backup-0 -- sh -c 'pacioli status --cluster=$CLUSTER --addresses=$ADDRESSES \
+#       --tls-ca=/tls/ca.pem --tls-cert=/tls/backup.pem --tls-key=/tls/backup.key'
+#     kubectl exec pacioli-backup-0 -- pacioli backup status /data/backup
+# The logs are in `kubectl logs pacioli-0` and `kubectl logs pacioli-backup-0`.
+#
+# Monitor:
+# Prometheus must run in the cluster.
+# Its targets are `pacioli-0.pacioli.pacioli.svc.cluster.local:9301` and so on, and
+# `pacioli-backup-0.pacioli-backup.pacioli.svc.cluster.local:9301`.
+# Kubernetes restarts a pod after `/livez` has failed for a minute. It evicts a replica, as
+# for draining a node, only while the other two are ready.
+# Pods load a changed Secret or ConfigMap after a minute or two. They meet the `restricted` Pod Security Standard, whose
+# default seccomp profile usually blocks io_uring; a `Localhost` profile can allow it.
+#
+# Replace a machine:
+# If the volume survives, Kubernetes moves the pod to another node. If the old node failed suddenly, you must delete that
+# node first. If the volume is lost, delete its claim and the pod. When the new pod waits in `Init:0/1`, use `recover`,
+# never `format`, and keep the other two running until it is ready.
+# After a resize, add the options that it printed, such as `--clients-max=1024`:
+#     kubectl delete pvc/data-pacioli-1 pod/pacioli-1
+#     kubectl exec pacioli-1 -c wait -- pacioli recover --cluster=7 --replica=1 --replica-count=3 /data/1.pacioli
+#
+# Restore:
+# These are the steps of docs/operating/restore.md, in Bash. First stop your applications, and let
+# the backup catch up. Add `--until` or more sources as described there.
+# 1. Stop the replicas, and wait until their pods are gone:
+#     kubectl scale statefulset/pacioli --replicas=0
+#     kubectl wait --for=delete pod -l app=pacioli --timeout=10m
+# 2. Make the three files on the backup's volume, which needs room for them:
+#     old=/data/backup-$(date -u +%FT%H%M%S)
+#     kubectl exec pacioli-backup-0 -- mv -T /data/backup $old
+#     kubectl delete pod pacioli-backup-0    # then wait until it runs again
+#     kubectl exec pacioli-backup-0 -- pacioli restore --from=$old /data/{0,1,2}.pacioli
+# 3. If that succeeded, delete the old volumes. When the new pods wait in `Init:0/1`, copy the files. Each gets its
+#    name only once it is complete.
+#     kubectl delete pvc data-pacioli-0 data-pacioli-1 data-pacioli-2
+#     kubectl scale statefulset/pacioli --replicas=3
+#     for i in 0 1 2; do
+#       kubectl exec pacioli-backup-0 -- tar -C /data -c $i.pacioli |
+#         kubectl exec -i pacioli-$i -c wait -- sh -c \
+#           'cd /data && mkdir -p new && tar -C new -x && sync && mv new/$REPLICA.pacioli . && sync'
+#     done
+# Start your applications once every pod is ready.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: pacioli, namespace: pacioli }
@@ -65,7 +111,7 @@ spec:
               trap 'exit 1' TERM
               file=/data/$REPLICA.pacioli
               [ -e "$file" ] && exit 0
-              echo "waiting for $file: format, recover or restore it (docs/operating/kubernetes.md)"
+              echo "waiting for $file: format, recover or restore it (docs/operating/deploy.md)"
               until [ -e "$file" ]; do sleep 1; done
               # The command that made the file runs in this container, and must end first.
               sleep 5
