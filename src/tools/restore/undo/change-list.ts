@@ -1,6 +1,6 @@
 /**
  * What an undo changes, as CSV in a temporary file: memory holds only counts and the first few rows of each kind.
- * docs/operating/undo.md describes the rows.
+ * docs/operating/restore.md describes the rows.
  */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
