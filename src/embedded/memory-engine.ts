@@ -187,6 +187,9 @@ export class MemoryEngine implements Engine {
     this.stopping = true;
     this.parts?.replica.stop();
     this.io.stop();
-    realSetImmediate(() => this.events.onStopped(error));
+    realSetImmediate(() => {
+      this.io.release();
+      this.events.onStopped(error);
+    });
   }
 }

@@ -86,6 +86,7 @@ test("a ledger in memory reuses no pages that the system has not zeroed", () => 
     const first = new MemoryIo();
     first.allocate(64).bytes.fill(7);
     first.stop();
+    first.release();
     console.log("" + new MemoryIo().allocate(64).bytes[0]);`;
   expect(program("darwin", "addon.discard = () => {};", body).stdout).toBe("0\n");
 });
