@@ -2,7 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
 import {
   AccountFilterFlags,
   AccountFlags,
@@ -12,6 +13,7 @@ import {
 import { Prng } from "../../src/core/prng.ts";
 import { ErrorCodes } from "../../src/core/request-error.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
+import { MemoryIo } from "../../src/embedded/memory-io.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
@@ -146,4 +148,54 @@ test("books in a file of that name are not mistaken for it", () => {
   expect(run(program)).toMatch(
     / a file named ':memory:'; open it as '\.\/:memory:', or rename it /,
   );
+});
+
+test("memory passes to a later ledger only after its release, and as zeros", () => {
+  const first = new MemoryIo();
+  const { bytes } = first.allocate(64);
+  first.stop();
+  const early = new MemoryIo();
+  expect(early.allocate(64).bytes.buffer).not.toBe(bytes.buffer);
+  // The code that has stopped a replica may still write.
+  bytes.fill(7);
+  first.release();
+  expect([...new MemoryIo().allocate(64).bytes]).toEqual(Array(64).fill(0));
+});
+
+test("books know nothing of the ledgers whose memory they reuse", async () => {
+  const chart = {
+    zone: "UTC",
+    currencies: { USD: 2 },
+    accounts: { "cash:*": { type: "asset" } },
+  } as const;
+  for (const amount of ["1.00 USD", "2.00 USD", "3.00 USD"]) {
+    const books = await openBooks(":memory:", { chart });
+    const lines = [{ debit: "cash:shop", credit: "cash:ada", amount }];
+    expect(await books.post("sale", { lines })).toMatchObject({ replayed: false });
+    expect((await books.balance("cash:shop", "USD")).posted).toBe(amount);
+    await books.close();
+  }
+});
+
+test("a ledger borrows no more memory when it repeats its work", async () => {
+  const chart = {
+    zone: "UTC",
+    currencies: { USD: 2 },
+    accounts: { "cash:*": { type: "asset" } },
+  } as const;
+  const books = await openBooks(":memory:", { chart });
+  const work = async (from: number) => {
+    for (let key = from; key < from + 50; key += 1) {
+      const lines = [{ debit: "cash:shop", credit: `cash:${key}`, amount: "1.00 USD" }];
+      await books.post(`${key}`, { lines, tags: { round: `${from}` } });
+      await books.balance("cash", "USD");
+      for await (const row of books.statement(`cash:${key}`, "USD")) expect(row).toBeDefined();
+    }
+  };
+  await work(0);
+  const allocate = vi.spyOn(MemoryIo.prototype, "allocate");
+  await work(50);
+  expect(allocate).not.toHaveBeenCalled();
+  allocate.mockRestore();
+  await books.close();
 });
