@@ -81,6 +81,25 @@ export async function padLog(
   await file.wait<void>((done) => journal.flush(done));
 }
 
+/**
+ * Continues the replay of a single server with pulses, until a durable checkpoint covers its whole log.
+ * @param head - The header of its last op.
+ * @returns The op of that checkpoint.
+ */
+export async function padToCheckpoint(replay: Replay, head: Uint32Array): Promise<number> {
+  const { checkpointer, superblock } = replay.parts;
+  let last = head;
+  while (headerOp(last, 0) % superblock.formatOptions.checkpointInterval !== 0) {
+    const pulse = pulseAfter(last, replay.nextCheckpointId());
+    await replay.execute(pulse);
+    last = pulse.words;
+  }
+  checkpointer.hurry();
+  await replay.untilCheckpointed();
+  assert(superblock.checkpointOp === headerOp(last, 0), "the journal needs no op");
+  return superblock.checkpointOp;
+}
+
 function readPrepare(
   file: OfflineFile,
   { journal, layout }: OpenCopy,
@@ -96,7 +115,8 @@ function readPrepare(
         done({ bytes: bytes.subarray(0, size), words });
       else file.fail(`op ${op} cannot be read back; check its disk.`);
     });
-    file.io.read(read, file.file, buffer, 0, sectorCeil(size), layout.prepareAt(layout.slotOf(op)));
+    const fileAt = layout.wholePrepareAt(layout.slotOf(op), size);
+    file.io.read(read, file.file, buffer, 0, sectorCeil(size), fileAt);
   });
 }
 

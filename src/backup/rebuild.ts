@@ -10,13 +10,13 @@
 import { assert } from "../core/assert.ts";
 import type { DataFileError } from "../core/data-file-error.ts";
 import { formatLevel } from "../core/format-level.ts";
-import { blockSize, messageSizeMax } from "../core/limits.ts";
+import { blockSize, headerWords, messageSizeMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import { editionMask } from "../protocol/feed.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
-import type { Memory } from "../wal/headers.ts";
+import { headerMessageSize, type Memory } from "../wal/headers.ts";
 import { writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
@@ -29,6 +29,7 @@ import type { LastRows } from "./last-rows.ts";
 import { walkLog } from "./log-files.ts";
 import { OfflineFile } from "./offline-file.ts";
 import { readPack } from "./packs.ts";
+import { padToCheckpoint } from "./pad-log.ts";
 import type { OnProgress, Plan } from "./plan.ts";
 import { type Position, positionOf } from "./prepares.ts";
 import type { NewFormat } from "./reformat.ts";
@@ -144,22 +145,32 @@ class Rebuilding {
     const { last } = this.log;
     const replay = await this.openBase();
     const { superblock } = replay.parts;
+    const head = base.state.words.slice(0, headerWords);
+    let opWithStride = 0;
+    let crowdedOp = 0;
     await this.log.walk(positionOf(base.state.words), (prepare, { op }) => {
       onProgress("replaying", op - base.op, last.op - base.op);
+      head.set(prepare.words.subarray(0, headerWords));
+      const strides = this.layout.stridesOf(headerMessageSize(head, 0));
+      if (strides > 0 && op < opWithStride) crowdedOp = op;
+      if (strides > 0) opWithStride = op + strides;
       return replay.execute(prepare);
     });
+    // An undo divides ops, and two large parts in a row do not fit a compact journal. A checkpoint must cover them.
+    const isCrowded = replica !== null && crowdedOp > superblock.checkpointOp;
+    const endOp = isCrowded ? await padToCheckpoint(replay, head) : last.op;
     await replay.finish();
     if (replica === null) return replay.lastRows;
-    await this.writeJournal(superblock);
+    if (!isCrowded) await this.writeJournal(superblock);
     await this.rewrite(superblock, (words) => {
-      u64WriteNumber(words, word.commitMax, last.op);
+      u64WriteNumber(words, word.commitMax, endOp);
       if (replica === "alone") words[word.replicaCount] = 1;
       // Separate runs of one undo must agree on its edition.
       if (plan.log !== undefined) words[word.history + 1]! ^= (last.checksum[0]! & editionMask) | 1;
     });
     const { path, resizeTo, format, isForAll = false } = this.options;
-    const target = { path, op: last.op, replica: replica === "alone" ? 0 : replica, isForAll };
-    if (resizeTo === undefined) await this.adopt(target.replica);
+    const target = { path, op: endOp, replica: replica === "alone" ? 0 : replica, isForAll };
+    if (resizeTo === undefined) await this.adopt(target.replica, endOp);
     else
       await resizeDraft(plan.catalog.folder.host, this.draft, {
         ...target,
@@ -188,7 +199,8 @@ class Rebuilding {
     await this.rewrite(superblock, (words) => {
       words.set(base.state.words, word.checkpoint);
       u64WriteNumber(words, word.commitMax, base.op);
-      words[word.formatVersion] = formatLevel(plan.level)!.fileVersion;
+      const { fileVersion } = formatLevel(plan.level)!;
+      words[word.formatVersion] = Math.max(words[word.formatVersion]!, fileVersion);
       writeHistory(words, word.history, historyOf(catalog.identity));
     });
     return superblock;
@@ -222,7 +234,7 @@ class Rebuilding {
   }
 
   /** With real syncs. The first one makes everything before it durable. */
-  private async adopt(replica: number): Promise<void> {
+  private async adopt(replica: number, endOp: number): Promise<void> {
     const isUnique = this.options.isForAll === true || this.layout.options.replicaCount === 1;
     const copy = {
       io: this.draft.io,
@@ -237,7 +249,7 @@ class Rebuilding {
       ),
     );
     if (typeof log === "string") throw new BackupError(`'${this.options.path}': ${log}`);
-    if (log.op === this.log.last.op && !log.damaged) return;
+    if (log.op === endOp && !log.damaged) return;
     throw new BackupError(
       `'${this.options.path}' does not hold what was written to it; check its disk.`,
     );

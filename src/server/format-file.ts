@@ -6,16 +6,19 @@
  */
 import { existsSync } from "node:fs";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { levelOfCompactJournals } from "../core/format-level.ts";
 import { closeDataFile, fileError, isBlockDevice } from "../io/files.ts";
 import { discard } from "../io/give-name.ts";
 import { openIo } from "../io/open-io.ts";
 import { ownRelease } from "../protocol/release.ts";
 import {
   checkFormatOptions,
+  compactPreset,
   DataFileLayout,
   defaultPreset,
   developmentPreset,
   type FormatOptions,
+  type FormatPreset,
 } from "../wal/data-file.ts";
 import { formatDataFile, type OnFormatting } from "../wal/format.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";
@@ -27,6 +30,8 @@ interface FormatFileOptions {
   readonly replica: number;
   readonly replicaCount: number;
   readonly development: boolean;
+  /** A development file of a single server gets a compact journal, unless it must stay below the level for that. */
+  readonly compact?: boolean;
   /** Default: the preset's value. */
   readonly clientsMax?: number | undefined;
   /** See `FormatOptions.levelMax`. */
@@ -38,7 +43,7 @@ interface FormatFileOptions {
 
 /** @throws {DataFileError} on failure, which leaves no file behind. */
 export async function formatFile(options: FormatFileOptions): Promise<void> {
-  const preset = options.development ? developmentPreset : defaultPreset;
+  const preset = presetOf(options);
   const format: FormatOptions = {
     ...preset,
     cluster: wordsOf(options.cluster),
@@ -82,6 +87,12 @@ export async function formatFile(options: FormatFileOptions): Promise<void> {
   if (draft !== null) discard(draft);
   closeDataFile(file);
   if (error !== null) throw error;
+}
+
+function presetOf({ development, compact, levelMax }: FormatFileOptions): FormatPreset {
+  if (!development) return defaultPreset;
+  const isHeldBack = levelMax !== undefined && levelMax < levelOfCompactJournals.number;
+  return compact && !isHeldBack ? compactPreset : developmentPreset;
 }
 
 function wordsOf(id: bigint): Uint32Array {

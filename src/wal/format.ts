@@ -59,8 +59,9 @@ class Formatting {
   private lanes = 0;
   private next = 0;
   private error: DataFileError | null = null;
-  /** Steps of the wide part: journal slots, then what 1 MiB writes of zeros cover the replies. */
-  private readonly replyChunks: number;
+  /** Steps of the wide part: journal slots, then what 1 MiB writes of zeros cover the strides and replies. */
+  private readonly zeroChunks: number;
+  private readonly zerosSize: number;
 
   constructor(
     private readonly io: FileIo,
@@ -73,7 +74,8 @@ class Formatting {
     private readonly onProgress: OnFormatting,
   ) {
     this.layout = new DataFileLayout(options);
-    this.replyChunks = Math.ceil(this.layout.repliesSize / prepareSlotSize);
+    this.zerosSize = this.layout.repliesAt + this.layout.repliesSize - this.layout.stridesAt;
+    this.zeroChunks = Math.ceil(this.zerosSize / prepareSlotSize);
   }
 
   start(): void {
@@ -102,21 +104,21 @@ class Formatting {
   private startLane(buffer: IoBuffer, completion: Completion): void {
     const { layout } = this;
     const step = this.next;
-    if (step === layout.slotCount + this.replyChunks) return;
-    this.onProgress("formatting", step, layout.slotCount + this.replyChunks);
+    if (step === layout.slotCount + this.zeroChunks) return;
+    this.onProgress("formatting", step, layout.slotCount + this.zeroChunks);
     this.next += 1;
     this.lanes += 1;
     buffer.bytes.fill(0, 0, sectorSize);
     let at = 0;
-    let length = prepareSlotSize;
+    let length = layout.slotSize;
     if (step < layout.slotCount) {
       if (step === 0) writeRootPrepare(buffer, 0, this.options);
       else writeReservedHeader(buffer, 0, this.options.cluster, step);
       at = layout.prepareAt(step);
     } else {
       const chunkAt = (step - layout.slotCount) * prepareSlotSize;
-      at = layout.repliesAt + chunkAt;
-      length = Math.min(prepareSlotSize, layout.repliesSize - chunkAt);
+      at = layout.stridesAt + chunkAt;
+      length = Math.min(prepareSlotSize, this.zerosSize - chunkAt);
     }
     this.io.write(completion, this.file, buffer, 0, length, at, false);
   }

@@ -420,8 +420,7 @@ function scanPrepares(
   const memory = scratchMemory(prepareSlotSize);
   const { bytes, words } = memory;
   for (let slot = 0; slot < layout.slotCount; slot += 1) {
-    const at = layout.prepareAt(slot);
-    if (!reader.read(bytes, sectorSize, at)) {
+    if (!reader.read(bytes, sectorSize, layout.prepareAt(slot))) {
       scan.prepareFaults[slot] = Fault.unreadable;
       continue;
     }
@@ -430,8 +429,11 @@ function scanPrepares(
     if (scan.prepareFaults[slot] !== Fault.none) continue;
     const size = headerMessageSize(words, 0);
     const length = sectorCeil(size);
-    const faults = headerOp(words, 0) > checkpointOp ? scan.prepareFaults : unused;
-    if (length > sectorSize && !reader.read(bytes, length, at)) {
+    const isLive = headerOp(words, 0) > checkpointOp;
+    // A later op may have taken the strides of an expired one.
+    if (!isLive && layout.stridesOf(size) > 0) continue;
+    const faults = isLive ? scan.prepareFaults : unused;
+    if (length > sectorSize && !reader.read(bytes, length, layout.wholePrepareAt(slot, size))) {
       faults[slot] = Fault.unreadable;
     } else if (
       !headerIntact(bytes, 0) ||

@@ -33,6 +33,8 @@
  *     superblock's record of the log does.
  * 13. Both copies of k bad. R: no crash leaves that, so k is faulty, and above the head it makes the head uncertain.
  *     C: as 1 with a warning; but refuse to start if more prepares in a row are bad than a pipeline.
+ * 14. Only the slot of a prepare that spills landed: its strides fail their checksums, so as 1 or 2. Only the strides
+ *     landed: the slot says that the write never happened, and they held no op above the checkpoint.
  */
 import { headerWords, sectorSize } from "../core/limits.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
@@ -186,7 +188,7 @@ function readBodies(
     prepareReadsMax,
     prepareSlotSize,
     (index) => sectorCeil(sizeOf(slots[index]!)),
-    (index) => layout.prepareAt(slots[index]!),
+    (index) => layout.wholePrepareAt(slots[index]!, sizeOf(slots[index]!)),
     (index, buffer, failed) => {
       const slot = slots[index]!;
       if (failed) {

@@ -17,6 +17,7 @@ import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
 import { checksum, checksumMatches } from "../native/kernels/checksum.ts";
 import {
   type FormatOptions,
+  firstFileVersion,
   formatVersion,
   superblockCopySize,
   superblockCopySpacing,
@@ -217,7 +218,7 @@ export function writeFirstSuperblock(
   words.fill(0, 0, superblockCopySize / 4);
   words[word.magic] = magicWords[0];
   words[word.magic + 1] = magicWords[1];
-  words[word.formatVersion] = options.formatVersion;
+  words[word.formatVersion] = firstFileVersion(options);
   words[word.release] = release;
   words.set(options.cluster, word.cluster);
   u64WriteNumber(words, word.sequence, 1);

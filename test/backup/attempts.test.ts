@@ -8,7 +8,7 @@ import { recorderLink } from "../../src/embedded/backup.ts";
 import { backupAccess } from "../../src/embedded/engine.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Topic } from "../../src/wire/backup-message.ts";
-import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { cleanUp, freshDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { recorderOf } from "./backups.ts";
 import { Written } from "./written.ts";
 
@@ -16,7 +16,7 @@ afterAll(cleanUp);
 
 test("a single run outlasts six failed copies of a base, and fails at the seventh", async () => {
   const path = join(temporaryFolder(), "backup");
-  const ledger = await openLedger(join(temporaryFolder(), "ledger.pacioli"));
+  const ledger = await openLedger(freshDataFile());
   onTestFinished(() => ledger.close());
   const [link] = recorderLink(backupAccess.get(ledger)!).links as [BackupLink];
   const sleep: typeof systemHost.sleep = (ms, signal) => systemHost.sleep(Math.min(ms, 5), signal);

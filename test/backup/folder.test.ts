@@ -22,11 +22,18 @@ import { nightlyTest } from "../support/sweeps.ts";
 import { copyOfBackup, expectRestores, filesOf, flip, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 
+/** It has a file id of its own, and the 64 journal slots of a development file. */
+async function newLedger(): Promise<Ledger> {
+  const path = join(temporaryFolder(), "ledger.pacioli");
+  expect((await pacioliHere(["format", "--cluster=0", "--development", path])).status).toBe(0);
+  return openLedger(path);
+}
+
 /** Three calls without a gap. `gapped` is that, then a gap, then two more calls. */
 async function record(seed: number) {
   const home = temporaryFolder();
   const written = new Written(seed);
-  const ledger = await openLedger(join(home, "ledger.pacioli"));
+  const ledger = await newLedger();
   const folder = join(home, "backup");
   await written.open(ledger);
   const results: BackupResult[] = [];
@@ -267,7 +274,7 @@ describe("ledger.backup", () => {
   let ledger: Ledger;
   const written = new Written(3);
   beforeAll(async () => {
-    ledger = await openLedger(join(temporaryFolder(), "ledger.pacioli"));
+    ledger = await newLedger();
     await written.open(ledger);
     await written.write(ledger, 45);
   });

@@ -7,14 +7,14 @@ import { messageSizeMax } from "../../src/core/limits.ts";
 import { recorderLink } from "../../src/embedded/backup.ts";
 import { backupAccess } from "../../src/embedded/engine.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { cleanUp, freshDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { recorderOf, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 
 afterAll(cleanUp);
 
 test("a full segment takes no further answer, although the next answer ends within a prepare", async () => {
-  const ledger = await openLedger(join(temporaryFolder(), "ledger.pacioli"));
+  const ledger = await openLedger(freshDataFile());
   onTestFinished(() => ledger.close());
   const written = new Written(1);
   await written.open(ledger);

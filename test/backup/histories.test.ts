@@ -25,7 +25,7 @@ async function opened(path: string) {
 
 /** More ops than the journal holds. */
 async function outrun(ledger: Ledger) {
-  for (let count = 0; count < 75; count += 1) await pay(ledger, 1000n + BigInt(count));
+  for (let count = 0; count < 240; count += 1) await pay(ledger, 1000n + BigInt(count));
 }
 
 async function restoredBalance(folder: string) {

@@ -79,7 +79,7 @@ const shows = (folder: string, text: string): boolean =>
 test("the snapshot has every file of a backup, and an unhealthy one is not uploaded", async () => {
   const machine = new Machine();
   const { ledger, books } = await openShop(join(machine.home, "shop.pacioli"));
-  for (let op = 0; op < 75; op += 1)
+  for (let op = 0; op < 170; op += 1)
     await books.post(`${op}`, { lines: [line("bank", "wallets:a", 1)] });
   await ledger.backup(machine.ledger);
   const withoutRclone = upload.slice(0, upload.indexOf("rclone"));

@@ -44,7 +44,7 @@ test("a ledger, a server and a ledger again take turns with one file", async () 
   await Promise.all(
     [8189, 1, 1, 1].map((count, at) => first.createTransfers(transfers(1 + 10_000 * at, count))),
   );
-  for (let count = 0; count < 30; count += 1)
+  for (let count = 0; count < 170; count += 1)
     await first.createTransfers(transfers(100_000 + count, 1));
   await expect(openLedger(path)).rejects.toThrow("use");
   await first.close();
@@ -54,7 +54,7 @@ test("a ledger, a server and a ledger again take turns with one file", async () 
 
   const server = await ServerProcess.start(path);
   const client = createClient({ cluster_id: 0n, replica_addresses: [server.port] });
-  expect((await client.lookupAccounts([2n]))[0]!.credits_posted).toBe(8222n);
+  expect((await client.lookupAccounts([2n]))[0]!.credits_posted).toBe(8362n);
   expect(await client.createTransfers(transfers(200_000, 5))).toHaveLength(5);
   client.destroy();
   await server.stop();
@@ -63,7 +63,7 @@ test("a ledger, a server and a ledger again take turns with one file", async () 
   const repeated = await last.createTransfers(transfers(200_004, 2));
   const { created, exists } = CreateTransferStatus;
   expect(repeated.map(({ status }) => status)).toEqual([exists, created]);
-  expect((await last.lookupAccounts([2n]))[0]!.credits_posted).toBe(8228n);
+  expect((await last.lookupAccounts([2n]))[0]!.credits_posted).toBe(8368n);
   await last.close();
 });
 

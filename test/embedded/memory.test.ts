@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { openBooks } from "../../src/books/index.ts";
+import { type Chart, openBooks } from "../../src/books/index.ts";
 import {
   AccountFilterFlags,
   AccountFlags,
@@ -162,12 +162,13 @@ test("memory passes to a later ledger only after its release, and as zeros", () 
   expect([...new MemoryIo().allocate(64).bytes]).toEqual(Array(64).fill(0));
 });
 
+const chart: Chart = {
+  zone: "UTC",
+  currencies: { USD: 2 },
+  accounts: { "cash:*": { type: "asset" } },
+};
+
 test("books know nothing of the ledgers whose memory they reuse", async () => {
-  const chart = {
-    zone: "UTC",
-    currencies: { USD: 2 },
-    accounts: { "cash:*": { type: "asset" } },
-  } as const;
   for (const amount of ["1.00 USD", "2.00 USD", "3.00 USD"]) {
     const books = await openBooks(":memory:", { chart });
     const lines = [{ debit: "cash:shop", credit: "cash:ada", amount }];
@@ -178,11 +179,6 @@ test("books know nothing of the ledgers whose memory they reuse", async () => {
 });
 
 test("a ledger borrows no more memory when it repeats its work", async () => {
-  const chart = {
-    zone: "UTC",
-    currencies: { USD: 2 },
-    accounts: { "cash:*": { type: "asset" } },
-  } as const;
   const books = await openBooks(":memory:", { chart });
   const work = async (from: number) => {
     for (let key = from; key < from + 50; key += 1) {

@@ -156,7 +156,7 @@ nightlyTest(
     await movePass({ source, target });
     await target.backup(backup);
     // Enough ops for a checkpoint.
-    for (let op = 0; op < 100; op += 1) await copy(target, hold(1n, 100n));
+    for (let op = 0; op < 200; op += 1) await copy(target, hold(1n, 100n));
     await target.close();
     writeFileSync(ids, "2");
     const restore = ["restore", `--from=${backup}`];

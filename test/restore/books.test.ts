@@ -12,6 +12,7 @@ import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
   copyDataFile,
+  freshDataFile,
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
@@ -22,7 +23,7 @@ afterAll(cleanUp);
 
 const fresh = () => join(temporaryFolder(), "new");
 
-/** More ops than the journal holds. */
+/** More ops than a development journal holds. */
 async function outrun(books: Books, name: string): Promise<void> {
   for (let op = 0; op < 75; op += 1) {
     const date = `2024-03-${10 + (op % 7)}`;
@@ -89,7 +90,7 @@ test("books give the same answers after a restore, a resize and a state sync", a
 });
 
 test("across a gap, a backup refuses a ledger that has lost only a lock", async () => {
-  const [path, old, backup] = [fresh(), fresh(), fresh()];
+  const [path, old, backup] = [freshDataFile(), fresh(), fresh()];
   await (await openShop(path)).ledger.close();
   copyDataFile(path, old);
   const [ledger, behind] = [await openLedger(path), await openLedger(old)];

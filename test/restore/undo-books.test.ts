@@ -162,7 +162,7 @@ nightlyTest("requests that were executed in part keep their entries and times", 
 
 test("an entry before the backup's first base cannot be removed", async () => {
   const { ledger, books } = await openShop(fresh());
-  for (let op = 0; op < 75; op += 1) await books.post(`empty-${op}`, { lines: [] });
+  for (let op = 0; op < 240; op += 1) await books.post(`empty-${op}`, { lines: [] });
   expect((await attempt(ledger, '{"key":"top-up"}')).stderr).toContain(
     'entry "top-up" of book main cannot be removed',
   );

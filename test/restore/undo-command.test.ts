@@ -24,7 +24,7 @@ beforeAll(async () => {
   await ledger.createTransfers([move(3n, 2n, 3n, 5000n, { flags: TransferFlag.balancingDebit })]);
   await ledger.backup(backup);
   gapped = copyOfBackup(backup);
-  for (let id = 1000n; id < 1100n; id += 1n) await ledger.createTransfers([move(id, 1n, 3n, 1n)]);
+  for (let id = 1000n; id < 1250n; id += 1n) await ledger.createTransfers([move(id, 1n, 3n, 1n)]);
   for (const folder of [gapped, late]) await ledger.backup(folder);
   await ledger.close();
 });
@@ -74,7 +74,7 @@ nightlyTest("with --until, the later transfers do not bring the mistake back", a
 
 test.each([
   ["unknown and rejected ids", () => backup, "77\n666\n2", /no transfer with the id 77, 2;/],
-  ["a transfer before a gap", () => gapped, "1099\n666", /transfer 666 cannot .* gap/],
+  ["a transfer before a gap", () => gapped, "1249\n666", /transfer 666 cannot .* gap/],
   ["a transfer before the first base", () => late, "666", /666 cannot .* where the backup begins/],
   ["a data file", () => file, "666", /--without needs a backup folder/],
 ])("refuses %s, and leaves nothing behind", async (_, from, ids, message) => {

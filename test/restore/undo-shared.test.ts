@@ -20,7 +20,7 @@ const topUps = (count: number) =>
 
 /** Enough ops for a checkpoint, which is all that `inspect` reads. */
 async function integrityOf(books: Books, ledger: { close(): Promise<void> }, path: string) {
-  for (let op = 0; op < 50; op += 1) await books.post(`op-${op}`, { lines: topUps(1) });
+  for (let op = 0; op < 170; op += 1) await books.post(`op-${op}`, { lines: topUps(1) });
   await ledger.close();
   return pacioliHere(["inspect", "integrity", path]);
 }

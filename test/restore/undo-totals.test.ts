@@ -6,7 +6,7 @@ import { openLedger } from "../../src/embedded/index.ts";
 import { PostingSpan } from "../../src/ledger/books/totals/posting-span.ts";
 import { ada, chart, fees, line, openShop } from "../books/shop.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
-import { cleanUp } from "../support/processes/server.ts";
+import { cleanUp, freshDataFile } from "../support/processes/server.ts";
 import { libraryAt } from "./old-ledgers.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
@@ -15,7 +15,7 @@ afterAll(cleanUp);
 const topUps = (batch: number) =>
   Array.from({ length: 1000 }, (_, at) => line("bank", `wallets:${batch}-${at}`, 1));
 
-/** Enough ops for a checkpoint. */
+/** Enough ops for a checkpoint of a development file. */
 async function payFees(books: Books): Promise<void> {
   for (let fee = 0; fee < 50; fee += 1)
     await books.post(`fee-${fee}`, { lines: [line(ada, fees, 1)] });
@@ -61,7 +61,7 @@ test("a raise builds the totals by itself, and an undo leaves its entry out of t
 });
 
 test("inspect finds totals that differ from their accounts", async () => {
-  const path = fresh();
+  const path = freshDataFile();
   const { ledger, books } = await openShop(path);
   // Rollups now skip what is posted.
   const span = vi.spyOn(PostingSpan.prototype, "posts").mockReturnValue(false);

@@ -3,7 +3,12 @@
  * and a model of a cluster of one that serves from the journal, crashes, and recovers.
  */
 import { assert } from "../../src/core/assert.ts";
-import { headerSize, headerWords, pipelinePrepareMax } from "../../src/core/limits.ts";
+import {
+  headerSize,
+  headerWords,
+  messageSizeMax,
+  pipelinePrepareMax,
+} from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
 import type { IoBuffer } from "../../src/io/io.ts";
@@ -176,6 +181,12 @@ export function makeReply(
 }
 
 const bodySizes: readonly number[] = [0, 1, 128, 3840, 3841, 8000, 20_000];
+/** Around the limits of a compact journal's slots and strides. Rare, because they take long. */
+const largeBodySizes: readonly number[] = [32, 256, 512, 768, 1024].flatMap((kibibytes) =>
+  [kibibytes * 1024, kibibytes * 1024 + 4]
+    .filter((size) => size <= messageSizeMax)
+    .map((size) => size - headerSize),
+);
 
 /** One prepare in the model's pipeline. */
 interface Entry {
@@ -207,6 +218,7 @@ export class Model {
    * @param acknowledged - Checksum of each acknowledged op, as text.
    * @param interval - Between checkpoints; smaller than the format's is allowed.
    * @param ticks - Headers wait for ticks, which come now and then.
+   * @param largeShare - Of the prepares, where the journal has room for them.
    */
   constructor(
     readonly io: MemoryFileIo,
@@ -214,12 +226,13 @@ export class Model {
     readonly acknowledged: Map<number, string>,
     private readonly interval = smallFormat.checkpointInterval,
     private readonly ticks = false,
+    private readonly largeShare = 0,
   ) {
     this.random = new Prng(seed);
     this.superblock = new Superblock({ io, file, release, onFatal: failOnFatal });
     for (let count = 0; count < pipelinePrepareMax; count += 1) {
       const entry: Entry = {
-        buffer: memoryBuffer(64 * 1024),
+        buffer: memoryBuffer(largeShare > 0 ? messageSizeMax : 64 * 1024),
         op: 0,
         durable: false,
         onDurable: () => this.onDurable(entry),
@@ -297,7 +310,10 @@ export class Model {
   private prepare(): void {
     const entry = this.free.pop()!;
     const op = this.head + 1;
-    const size = bodySizes[this.random.below(bodySizes.length)]!;
+    const isLarge = this.largeShare > 0 && this.random.chance(this.largeShare);
+    const sizes = isLarge ? largeBodySizes : bodySizes;
+    const wanted = sizes[this.random.below(sizes.length)]!;
+    const size = this.journal.hasRoomFor(op, headerSize + wanted) ? wanted : 0;
     const { view } = this.superblock;
     makePrepare(entry.buffer, op, view, this.commit, this.parent, size, this.random.u32());
     copyHeader(this.parent, 0, entry.buffer.words, 0);

@@ -1,7 +1,7 @@
 /** The options of `format` that `pacioli resize` changes, and what it says about the result. */
 import { clusterWords, type Identity } from "../../backup/identity.ts";
 import type { NewFormat } from "../../backup/reformat.ts";
-import { defaultPreset, developmentPreset } from "../../wal/data-file.ts";
+import { compactPreset, defaultPreset, developmentPreset, isCompact } from "../../wal/data-file.ts";
 
 /** What the operator has given. The rest stays as it was. */
 export interface FormatChange {
@@ -12,15 +12,21 @@ export interface FormatChange {
 
 const journals = { small: developmentPreset, large: defaultPreset };
 
-function applied(change: FormatChange, old: Identity) {
-  const { cluster = BigInt(old.cluster), clientsMax = old.clientsMax, journal } = change;
+function applied(change: FormatChange, old: Identity, replicaCount: number) {
+  const { cluster = BigInt(old.cluster), clientsMax = old.clientsMax } = change;
+  // Only a single server can have the compact journal of an embedded ledger.
+  const { journal = replicaCount > 1 && isCompact(old) ? "small" : undefined } = change;
   const { slotCount, checkpointInterval, barOps } = journal === undefined ? old : journals[journal];
   return { cluster, clientsMax, slotCount, checkpointInterval, barOps };
 }
 
 /** Undefined if nothing changes. */
-export function newFormat(change: FormatChange, old: Identity): NewFormat | undefined {
-  const next = applied(change, old);
+export function newFormat(
+  change: FormatChange,
+  old: Identity,
+  replicaCount: number,
+): NewFormat | undefined {
+  const next = applied(change, old, replicaCount);
   const isSame =
     `${next.cluster}` === old.cluster &&
     next.clientsMax === old.clientsMax &&
@@ -30,8 +36,9 @@ export function newFormat(change: FormatChange, old: Identity): NewFormat | unde
 
 /** The owner of an embedded ledger never chose its format, and must name it to replace a file. */
 export function formatLines(change: FormatChange, old: Identity, replicaCount: number): string[] {
-  const { cluster, clientsMax, slotCount } = applied(change, old);
-  const isSmall = slotCount === developmentPreset.slotCount;
+  const { cluster, clientsMax, slotCount } = applied(change, old, replicaCount);
+  const isSmall =
+    slotCount === developmentPreset.slotCount || slotCount === compactPreset.slotCount;
   const lines = [
     `the new format: cluster ${cluster}, ${slotCount} journal slots and ${clientsMax} sessions`,
   ];

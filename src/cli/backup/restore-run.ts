@@ -75,13 +75,19 @@ export class RestoreRun {
         `${problem} Name one file for each replica, such as ${names.join(" ")}.${orResize}`,
       );
     }
+    const format = newFormat(resize ?? {}, source, replicaCount);
+    if (format !== undefined && paths.length !== replicaCount) {
+      throw new CommandError(
+        "an embedded ledger gets another journal in a cluster, which needs all new files in one run; leave out --replica.",
+      );
+    }
     const { onProgress, warn } = this;
     return {
       paths,
       replica: replicaIndex(replica ?? 0, replicaCount),
       replicaCount,
       resizes: resize !== null,
-      format: newFormat(resize ?? {}, source),
+      format,
       onProgress,
       warn,
     };

@@ -54,6 +54,11 @@ export class PendingPrepare {
     return this.deltas + this.requests - 1;
   }
 
+  /** Bytes of its prepare. A group ends with a table of its requests. */
+  get size(): number {
+    return headerSize + this.bodySize + (this.requests > 1 ? this.requests * groupEntry.size : 0);
+  }
+
   reset(): void {
     this.message = null;
     this.requests = 0;
@@ -241,11 +246,10 @@ export function writePrepare(item: PendingPrepare, fields: PrepareFields): boole
   assert(message !== null, "an item has a message");
   const words = message.words;
   const group = item.requests > 1;
-  let size = headerSize + item.bodySize;
+  const { size } = item;
   if (group) {
-    assert(size % 4 === 0, "request bodies are whole words");
-    words.set(item.entries.subarray(0, item.requests * entryWords), size / 4);
-    size += item.requests * groupEntry.size;
+    assert(item.bodySize % 4 === 0, "request bodies are whole words");
+    words.set(item.entries.subarray(0, item.requests * entryWords), bodyWord + item.bodySize / 4);
   }
   assert(size <= message.bytes.length, "the prepare fits its message");
   const bodyChecksumAt = frame.word.checksumBody;

@@ -105,7 +105,7 @@ export class LogReads {
     reading.reads += 1;
     this.preparedOp = 0;
     const length = sectorCeil(headerMessageSize(journal.headers, at));
-    const fileAt = this.layout.prepareAt(reading.op % this.layout.slotCount);
+    const fileAt = this.layout.wholePrepareAt(this.layout.slotOf(reading.op), length);
     this.io.read(this.completion, this.file, this.prepare, 0, length, fileAt);
   }
 

@@ -58,9 +58,8 @@ export function readJournalContent(
   let proven = 0;
   for (let op = journal.opHead; op > journal.checkpointOp; op -= 1) {
     const { slot, prepare } = journal.slots[op % layout.slotCount]!;
-    if (prepare?.op !== op || !file.read(memory.bytes, prepare.size, layout.prepareAt(slot))) {
-      continue;
-    }
+    if (prepare?.op !== op) continue;
+    if (!file.read(memory.bytes, prepare.size, layout.wholePrepareAt(slot, prepare.size))) continue;
     if (!requests.open(memory)) continue;
     if (prepare.checksum !== parent) proven = 0;
     // The log view's own prepares are never stale.

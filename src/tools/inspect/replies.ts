@@ -94,7 +94,7 @@ function followLog(
   for (let op = journal.checkpointOp + 1; op <= Math.min(last, journal.opHead); op += 1) {
     const { slot, prepare } = journal.slots[op % slotCount]!;
     if (prepare === null || prepare.op !== op) continue;
-    if (!file.read(memory.bytes, prepare.size, layout.prepareAt(slot))) continue;
+    if (!file.read(memory.bytes, prepare.size, layout.wholePrepareAt(slot, prepare.size))) continue;
     if (requests.open(memory)) followRequests(sessions, requests, op);
   }
 }

@@ -191,11 +191,15 @@ export class FileSource implements JournalLog {
 
   private tryRead({ op, checksum }: Link, { bytes, words }: Memory): boolean {
     const { layout } = this.copy;
-    const at = layout.prepareAt(layout.slotOf(op));
-    if (!this.file.read(bytes, sectorSize, at)) return false;
-    if (!headerIntact(bytes, 0) || u128Text(words, 0) !== checksum) return false;
+    const slot = layout.slotOf(op);
+    const readsHeader = (length: number, at: number): boolean =>
+      this.file.read(bytes, length, at) &&
+      headerIntact(bytes, 0) &&
+      u128Text(words, 0) === checksum;
+    if (!readsHeader(sectorSize, layout.prepareAt(slot))) return false;
     const size = headerMessageSize(words, 0);
-    return this.file.read(bytes, sectorCeil(size), at) && bodyIntact(bytes, 0, size);
+    const at = layout.wholePrepareAt(slot, size);
+    return readsHeader(sectorCeil(size), at) && bodyIntact(bytes, 0, size);
   }
 
   /** The damaged op that keeps its journal from continuing a log that ends at `op`, or null. */

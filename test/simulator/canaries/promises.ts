@@ -29,8 +29,8 @@ const ackBeforeHeader: Canary = {
     const { onWritten } = options;
     const reported = (): void => {};
     const onPrepareWritten = writes["onPrepareWritten"].bind(writes);
-    writes["onPrepareWritten"] = (write) => {
-      onPrepareWritten(write);
+    writes["onPrepareWritten"] = (write, result) => {
+      onPrepareWritten(write, result);
       const { buffer, onDurable } = write;
       if (writes["failed"] || writes["single"]) return;
       write.onDurable = reported;
