@@ -26,7 +26,7 @@ export { type Condition, conditions, type Role } from "../wire/status-message.ts
 /** What each condition means, as a clause about the replica. */
 export const conditionText: Readonly<Record<Condition, string>> = {
   ready: "is ready",
-  opening: "is opening its data file and replaying its journal",
+  opening: "is opening its data file and replaying its journal, or warming up",
   syncing: "is fetching a checkpoint from other replicas",
   rebuilding: "has lost data, and waits for a primary to send the log",
   no_quorum: "reaches too few replicas for a quorum",

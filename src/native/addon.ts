@@ -130,6 +130,12 @@ export interface NativeAddon extends EntryKernels, RowKernels, RunKernels, Trans
 /** An addon that has the ring. */
 export type RingAddon = Required<Omit<NativeAddon, "tls">>;
 
+/** What the engine of an open ring asks of the system. */
+export type RingCalls = Omit<
+  Pick<RingAddon, Extract<keyof RingAddon, `ring${string}` | `socket${string}`>>,
+  "ringProbe" | "ringOpen"
+>;
+
 let loaded: NativeAddon | null = null;
 let absence: string | null = "not loaded yet";
 let tried = false;

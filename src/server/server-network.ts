@@ -67,6 +67,8 @@ export class ServerNetwork {
   readonly members: readonly SocketAddress[];
   /** Null until there is a bus. */
   status: StatusPort | null = null;
+  /** Sees each message before the replica does. */
+  onMessage: ((message: Message) => void) | null = null;
   private readonly options: ServerNetworkOptions;
   private readonly addresses: readonly PeerAddress[];
   private bus: MessageBus | null = null;
@@ -114,6 +116,7 @@ export class ServerNetwork {
       owner.pool,
       {
         onMessage: (message, connection) => {
+          this.onMessage?.(message);
           if (message.command === statusCommand) this.status!.onMessage(message, connection);
           else if (message.command === Command.backup) this.askBackups(owner, message, connection);
           else if (owner.takes(message)) replica().onMessage(message, connection);

@@ -86,7 +86,7 @@ export interface Observed {
 
 export interface ServerEvents {
   readonly onLog: Log;
-  /** Clients can connect. */
+  /** Clients can connect. The member of a new cluster says so only when its rehearsal has ended. */
   readonly onListening: (host: string, port: number) => void;
   /**
    * This server has ended, but the process continues: the replica has moved to its cluster's checkpoint, or a full disk

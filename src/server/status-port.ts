@@ -48,6 +48,8 @@ interface Heard {
 }
 
 export class StatusPort implements Surroundings {
+  /** A replica that could serve, but still rehearses, reports that it is opening. */
+  rehearses = false;
   /** By replica: its last answer. */
   private readonly heard: (Heard | undefined)[] = [];
   private ticks = 0;
@@ -55,6 +57,13 @@ export class StatusPort implements Surroundings {
   constructor(private readonly options: StatusPortOptions) {}
 
   get health(): Health {
+    const health = this.servingHealth;
+    const waits = this.rehearses && health.condition === "ready";
+    return waits ? { ...health, condition: "opening" } : health;
+  }
+
+  /** The health without regard to a rehearsal. */
+  get servingHealth(): Health {
     const health = healthOf(this.options.replica(), this);
     const lockout = this.options.security?.lockout ?? null;
     if (lockout === null) return health;
@@ -134,7 +143,10 @@ export class StatusPort implements Surroundings {
   /** Every 10 ms. */
   tick(): void {
     this.ticks += 1;
-    if (this.ticks % askTicks !== 0) return;
+    if (this.ticks % askTicks === 0) this.askPeers();
+  }
+
+  askPeers(): void {
     const { bus, reserve } = this.options;
     const { replica, replicaCount, watch } = this.options.replica();
     const message = replicaCount === 1 ? null : bus.pool.get(headerSize, reserve);

@@ -1,7 +1,8 @@
 /**
- * Runs the hot path before the first client does. V8 optimizes a function only after it has run for some time, so the
- * first batches of a new process would take five times as long as later ones. A throwaway ledger runs those batches
- * instead. It has its own storage engine, over a file that discards writes, and shares only code with the replica.
+ * Runs the loops over a batch's events before the first client does. V8 optimizes a function only after it has run for
+ * some time, so the first batches of a new process would take five times as long as later ones. A throwaway ledger runs
+ * those batches instead. It has its own storage engine, over a file that discards writes, and shares only code with the
+ * replica. What runs only once per request takes far longer to warm up, and is left to rehearsal/.
  *
  * The load is mostly plain transfers, like most real loads, plus a few of other kinds: V8 deoptimizes code that meets a
  * case it has never seen. For the same reason it includes holds that expire, and a checkpoint, with transfers
@@ -82,7 +83,7 @@ class ForgetfulFile implements FileIo {
 }
 
 /** A throwaway ledger and the requests that it executes. */
-class Rehearsal {
+class ThrowawayLedger {
   private readonly file = new ForgetfulFile();
   private readonly storage: StorageEngine;
   private readonly machine: StateMachine;
@@ -273,17 +274,17 @@ class Rehearsal {
  */
 export function warmUp(nowMs: () => number): number {
   const endMs = nowMs() + budgetMs;
-  const rehearsal = new Rehearsal();
-  rehearsal.createAccounts();
+  const ledger = new ThrowawayLedger();
+  ledger.createAccounts();
   const most = eventMax(Operation.createTransfers, messageBodySizeMax);
-  rehearsal.createOthers();
-  rehearsal.expire();
+  ledger.createOthers();
+  ledger.expire();
   // The second one also releases the first one's pages.
-  rehearsal.checkpoint();
-  rehearsal.checkpoint();
+  ledger.checkpoint();
+  ledger.checkpoint();
   let batches = 0;
   while (batches < batchesMax && nowMs() < endMs) {
-    rehearsal.createTransfers(most);
+    ledger.createTransfers(most);
     batches += 1;
   }
   return batches;

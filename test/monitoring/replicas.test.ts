@@ -95,7 +95,7 @@ test("it answers while it waits for the data file's lock, and stops cleanly", as
   expect(await ask(port, "/livez")).toEqual({ status: 200, text: "ok\n" });
   expect(await ask(port, "/readyz")).toEqual({
     status: 503,
-    text: "opening: this replica is opening its data file and replaying its journal\n",
+    text: "opening: this replica is opening its data file and replaying its journal, or warming up\n",
   });
   expect(waiting.log).toContain("has left a lock");
   await waiting.stop();

@@ -9,7 +9,7 @@
  */
 import { getSystemErrorName } from "node:util";
 import { assert } from "../../core/assert.ts";
-import type { NativeRing, RingAddon } from "../../native/addon.ts";
+import type { NativeRing, RingCalls } from "../../native/addon.ts";
 import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
 import { nativeLayout } from "../../native/layout.ts";
 import { workThread } from "../../native/work-thread.ts";
@@ -72,7 +72,7 @@ export class Engine implements TimerIo, ComputeIo {
   onQueued: () => void = () => {};
 
   constructor(
-    readonly addon: RingAddon,
+    readonly addon: RingCalls,
     private readonly ring: NativeRing,
     readonly stats: UringStats,
     private readonly operationsMax: number,

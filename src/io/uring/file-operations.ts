@@ -26,6 +26,10 @@ const retriesMax = 100;
 /** Files that can be registered with the kernel at a time: files_max of native/uring/ring.h. */
 const registeredMax = 16;
 
+function allocateFromSystem(sizeBytes: number, busy = false): IoBuffer {
+  return busy ? allocateLarge(sizeBytes) : allocatePages(sizeBytes);
+}
+
 export class FileOperations implements FileIo, Kind {
   /** errno of the sync that failed, per file. */
   private readonly failed = new Map<FileHandle, number>();
@@ -40,13 +44,10 @@ export class FileOperations implements FileIo, Kind {
     private readonly engine: Engine,
     private durableByFlag: boolean,
     cached: readonly FileHandle[] = [],
+    readonly allocate: FileIo["allocate"] = allocateFromSystem,
   ) {
     const finish = (slot: number, result: number): void => engine.finish(slot, result);
     for (const file of cached) this.joint.set(file, new JointSyncs(finish));
-  }
-
-  allocate(sizeBytes: number, busy = false): IoBuffer {
-    return busy ? allocateLarge(sizeBytes) : allocatePages(sizeBytes);
   }
 
   read(

@@ -6,7 +6,7 @@
  * docs/internals/server.md.
  */
 import { assert } from "../../core/assert.ts";
-import type { ComputeIo, FileHandle, Io, IoStats, OnTurn, TimerIo } from "../io.ts";
+import type { ComputeIo, FileHandle, FileIo, Io, IoStats, OnTurn, TimerIo } from "../io.ts";
 import { type Drive, GuestDrive, OwnedDrive } from "./drive.ts";
 import { completionsMax, Engine } from "./engine.ts";
 import { FileOperations } from "./file-operations.ts";
@@ -91,10 +91,11 @@ export class UringIo implements Io {
     drive: "owned" | "guest",
     durableWrite: boolean,
     cachedFiles?: readonly FileHandle[],
+    allocate?: FileIo["allocate"],
   ) {
     this.engine = engine;
     this.stats = engine.stats;
-    this.files = new FileOperations(engine, durableWrite, cachedFiles);
+    this.files = new FileOperations(engine, durableWrite, cachedFiles, allocate);
     this.sockets = new SocketOperations(engine);
     this.timers = engine;
     this.compute = engine;
