@@ -28,7 +28,7 @@ interface AssembleOptions {
   readonly growth: GridGrowth;
   readonly resources: Pick<
     ComposeOptions,
-    "memory" | "allocateWords" | "commitAhead" | "sparseMemory" | "computeIo"
+    "memory" | "allocateWords" | "commitAhead" | "commitBusy" | "sparseMemory" | "computeIo"
   >;
   readonly log: Log;
   /** See `DriverOptions` and `DiskSpace`. */

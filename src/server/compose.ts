@@ -174,6 +174,7 @@ export interface ComposeOptions {
   readonly journalTicks?: boolean;
   readonly allocateWords: (count: number) => Uint32Array;
   readonly commitAhead?: StorageOptions["commitAhead"];
+  readonly commitBusy?: StorageOptions["commitBusy"];
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: (count: number) => Uint32Array;
   /** Memory whose pages can be returned to the system. If null, all accounts stay in memory. */
@@ -254,6 +255,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     computeIo: options.computeIo,
     allocateWords: options.allocateWords,
     commitAhead: options.commitAhead,
+    commitBusy: options.commitBusy,
     extend: options.extend,
     counters: counters.storage,
     onDamaged: (block) => onFatal(lostBlockText(block, format.replicaCount)),

@@ -14,7 +14,13 @@
  */
 
 import { assert } from "../core/assert.ts";
-import { MemoryError, type PageMemory, type ReservedMemory } from "../native/system/memory.ts";
+import {
+  commitUnused,
+  MemoryError,
+  type PageMemory,
+  type ReservedMemory,
+  reserveLarge,
+} from "../native/system/memory.ts";
 import { platform } from "../native/system/platform.ts";
 
 /** Bytes of a region. Without the addon, Windows charges all of it to the machine's commit limit at once. */
@@ -96,5 +102,17 @@ export function wordArena(
       region = new Region(allocate(sizeBytes), commit);
     }
     return region.cut(count, pieceSize);
+  };
+}
+
+/** For `wordArena`: like `reserveLarge`, but the start of the first region is committed at once. */
+export function committingFirst(bytesMax: number): (sizeBytes: number) => ReservedMemory {
+  let leftBytes = bytesMax;
+  return (sizeBytes) => {
+    const region = reserveLarge(sizeBytes);
+    const early = Math.min(leftBytes, sizeBytes);
+    if (early > 0 && region.claim(0, early)) commitUnused(region, early);
+    leftBytes = 0;
+    return region;
   };
 }

@@ -205,6 +205,7 @@ export class StorageEngine {
       options.allocateWords,
       options.onDamaged,
     );
+    options.commitBusy?.(this.group.writes.buffer);
     const blocks = new BlockFetcher(
       this.grid,
       this.cache,

@@ -96,6 +96,8 @@ export interface StorageOptions {
   readonly counters?: StorageCounters | undefined;
   /** Commits pages in another thread before their first use. Default: that use commits them. */
   readonly commitAhead?: ((buffer: IoBuffer, at: number, sizeBytes: number) => void) | undefined;
+  /** Gets each new buffer that a heavy load fills within a second, before its first use. */
+  readonly commitBusy?: ((buffer: IoBuffer) => void) | undefined;
   /** Zeroed memory for table slabs. */
   allocateWords(count: number): Uint32Array;
   /**

@@ -85,6 +85,11 @@ export function commitPages(
   if (memory.id >= 0) loadAddon()?.touch(memory.id, at, sizeBytes, onDone);
 }
 
+/** Commits the first pages of memory that is still unused, in this thread. */
+export function commitUnused({ bytes, sizeBytes }: PageMemory, bytesMax: number): void {
+  for (let at = 0, end = Math.min(sizeBytes, bytesMax); at < end; at += pageSize) bytes[at] = 0;
+}
+
 /** Whether pages of large memory can be returned to the system. Without the addon, a page stays committed once used. */
 export function canDiscard(): boolean {
   return loadAddon() !== null;

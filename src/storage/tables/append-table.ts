@@ -69,6 +69,7 @@ export function createAppendTables(
         busy: format.origin === "transfers",
         kernels,
         commitAhead: options.commitAhead,
+        commitBusy: options.commitBusy,
       }),
   );
 }
@@ -89,6 +90,7 @@ interface AppendTableOptions {
   readonly packs: boolean;
   readonly kernels: RowKernels;
   readonly commitAhead?: StorageOptions["commitAhead"];
+  readonly commitBusy?: StorageOptions["commitBusy"];
 }
 
 function windowFor(sheets: number): number {
@@ -167,6 +169,7 @@ export class AppendTable implements GridClient {
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
     this.buffer = grid.io.allocate(slots * blockSize, options.busy);
+    if (options.busy && this.packs) options.commitBusy?.(this.buffer);
     this.tailWords = this.buffer.words;
     this.foundWords = this.buffer.words;
   }
