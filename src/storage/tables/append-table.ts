@@ -72,6 +72,7 @@ export function createAppendTables(
         transfers: format.name === "balances" ? tables[0]! : null,
         kernels,
         commitAhead: options.commitAhead,
+        commitBusy: options.commitBusy,
       }),
     );
   }
@@ -102,6 +103,7 @@ interface AppendTableOptions {
   readonly transfers: AppendTable | null;
   readonly kernels: RowKernels;
   readonly commitAhead?: StorageOptions["commitAhead"];
+  readonly commitBusy?: StorageOptions["commitBusy"];
 }
 
 function windowFor(sheets: number): number {
@@ -189,6 +191,7 @@ export class AppendTable implements GridClient {
     this.slotWritten = new Uint8Array(slots);
     // Most ledgers fill the tables of plain rows quickly, so their memory is worth huge pages.
     this.buffer = grid.io.allocate(slots * blockSize, this.holdsPlainRows);
+    if (this.holdsPlainRows && this.packs) options.commitBusy?.(this.buffer);
     this.tailWords = this.buffer.words;
     this.foundWords = this.buffer.words;
   }
