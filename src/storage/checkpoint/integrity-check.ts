@@ -4,11 +4,19 @@
  * as they pass. Damage is reported by name; the check goes on as far as references reach.
  *
  * When the references are whole, it also compares them with the free set: each block in use is
- * referred to once, and each block referred to is in use. Rows are read by what their referrer
- * says, so the header of each block of rows must say the same.
+ * referred to once, and each block referred to is in use. Rows and entries are read by what their
+ * referrer says, so the header of each of their blocks must say the same.
  */
 import type { IoBuffer } from "../../io/io.ts";
-import { BlockType, blockLayout, blockName, mayOmit, payloadSize, rowsLength } from "../format.ts";
+import {
+  BlockType,
+  blockLayout,
+  blockName,
+  byDifferences,
+  mayOmit,
+  payloadSize,
+  rowsLength,
+} from "../format.ts";
 import { AddressSet } from "../grid/address-set.ts";
 import { BlockReader, BlockRequest, type BlockSource } from "../grid/block-reader.ts";
 import type { FreeSet } from "../grid/free-set.ts";
@@ -38,7 +46,7 @@ export class IntegrityCheck implements BlockSource {
   private readonly reader: BlockReader;
   private readonly cursor: RefCursor;
   private pagesFound = 0;
-  /** Blocks of rows that contradict their referrer, and the name of the first. */
+  /** Blocks of rows or entries that contradict their referrer, and a sentence about the first. */
   private misfits = 0;
   private firstMisfit = "";
   private readonly report = {
@@ -114,6 +122,7 @@ export class IntegrityCheck implements BlockSource {
     if (request.type === BlockType.rows || request.type === BlockType.tail) {
       this.compareRows(request, words, at);
     }
+    if (request.type === BlockType.run) this.compareEntries(request, words, at);
     if (request.type !== BlockType.pages) return;
     forEachLivePage(this.state, request, words, at, () => {
       this.pagesFound += 1;
@@ -131,7 +140,7 @@ export class IntegrityCheck implements BlockSource {
   }
 
   private compareRows(request: BlockRequest, words: Uint32Array, at: number): void {
-    const { ref, type, table, first, count } = request;
+    const { type, table, first, count } = request;
     const { word } = blockLayout;
     const part = this.state.append.find(({ id }) => id === table)!;
     const omitted = words[at + word.omitted]! | 0;
@@ -142,15 +151,34 @@ export class IntegrityCheck implements BlockSource {
         ? omitted === part.refs.omittedFrom(first / part.rowsPerSheet)
         : omitted === 0 || mayOmit(this.state.settings.level, part, omitted);
     const fits = length > 0 && length <= payloadSize && length === words[at + word.length];
-    if (omitsRightly && fits) return;
+    if (!omitsRightly || !fits) this.addMisfit(request, "rows");
+  }
+
+  /** A repeated reference counts as a sheet, so the comparison with the free set does not notice a wrong one. */
+  private compareEntries(request: BlockRequest, words: Uint32Array, at: number): void {
+    const { ref, table, first } = request;
+    const { word } = blockLayout;
+    const { run } = this.state.indexes.indexes[table]!.runs.find(
+      ({ run }) => first < run.blocks && run.refs.address(first) === ref[0],
+    )!;
+    const last = run.sheetsEnd(first) - 1;
+    const count = (last - first) * run.blockEntries + run.entriesIn(last);
+    const omitted = last > first ? byDifferences : 0;
+    if (words[at + word.count] !== count || (words[at + word.omitted]! | 0) !== omitted)
+      this.addMisfit(request, "entries");
+  }
+
+  private addMisfit({ ref, type, table, first, count }: BlockRequest, content: string): void {
     this.misfits += 1;
-    if (this.misfits === 1) this.firstMisfit = blockName(ref[0]!, type, table, first, count);
+    if (this.misfits > 1) return;
+    const name = blockName(ref[0]!, type, table, first, count);
+    this.firstMisfit = `${name} does not hold the expected ${content}`;
   }
 
   private reportMisfits(): void {
     if (this.misfits === 0) return;
     const others = this.misfits > 1 ? ` (and ${this.misfits - 1} more)` : "";
-    this.report.problems.push(`${this.firstMisfit} does not hold the expected rows${others}`);
+    this.report.problems.push(this.firstMisfit + others);
   }
 
   private comparePages(): void {
