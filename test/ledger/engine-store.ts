@@ -22,12 +22,20 @@ import type { DrivenStore } from "./harness.ts";
 /** Ops between two checkpoints. */
 const interval = 4;
 
+interface Sizes {
+  readonly cacheBytes: number;
+  readonly opRowsMax: number;
+  readonly gridBlocksMax?: number;
+}
+
 export class EngineStore implements DrivenStore {
   file: MemoryFile;
   engine: StorageEngine;
   op = 0;
   /** The op of the checkpoint that a start finds. */
   durableOp = 0;
+  /** While it is set, no op makes a checkpoint. */
+  skipsCheckpoints = false;
   private frozenOp = 0;
   private writing = false;
   private readonly root = new Uint32Array(rootWords);
@@ -39,7 +47,7 @@ export class EngineStore implements DrivenStore {
     seed: number,
     private readonly runs: Partial<RunOptions>,
     private readonly onOpened: (engine: StorageEngine) => void = () => {},
-    private readonly sizes = { cacheBytes: 0, opRowsMax: 1000 },
+    private readonly sizes: Sizes = { cacheBytes: 0, opRowsMax: 1000 },
   ) {
     this.file = new MemoryFile(seed);
     this.engine = this.open();
@@ -125,7 +133,7 @@ export class EngineStore implements DrivenStore {
       ready = true;
     });
     this.file.until(() => ready);
-    if (this.op % interval !== 0) return;
+    if (this.op % interval !== 0 || this.skipsCheckpoints) return;
     this.finishCheckpoint();
     this.engine.freeze(this.op, []);
     this.frozenOp = this.op;
