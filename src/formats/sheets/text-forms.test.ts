@@ -36,3 +36,12 @@ test("a cell depends neither on the row above it nor on a figure with the same t
   });
   await fc.assert(property, { seed: 1, numRuns: 50 });
 });
+
+test("an item with many rows leaves in pieces, so that a large file never lies in one string", async () => {
+  const rows = Array.from({ length: 1000 }, (_, at) => [String(at).padEnd(1000, "x")]);
+  const sheet = { columns: ["a"], figures: [], rowsOf: (all: string[][]) => all };
+  const pieces: string[] = [];
+  for await (const piece of csvText(sheet, [rows])) pieces.push(piece);
+  expect(pieces.join("")).toBe(`a\n${rows.join("\n")}\n`);
+  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(100_000);
+});

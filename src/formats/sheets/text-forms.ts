@@ -46,7 +46,13 @@ export async function* csvText<Item>(
   };
   for await (const item of items) {
     let lines = "";
-    for (const row of sheet.rowsOf(item)) lines += `${row.map(cellOf).join(",")}\n`;
+    for (const row of sheet.rowsOf(item)) {
+      lines += `${row.map(cellOf).join(",")}\n`;
+      // One item may have all rows of a file.
+      if (lines.length < chunkSize) continue;
+      yield lines;
+      lines = "";
+    }
     yield lines;
   }
 }
