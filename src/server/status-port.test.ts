@@ -1,7 +1,8 @@
 // @module-tag quick
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { BusHarness, cluster, internal } from "../../test/bus/bus-harness.ts";
 import { frameOf } from "../../test/wire/bytes.ts";
+import type { Health } from "../consensus/health.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { Command } from "../wire/header.ts";
 import { statusCommand, writeStatusAnswer, writeStatusQuestion } from "../wire/status-message.ts";
@@ -69,4 +70,17 @@ test("it leaves the reserved messages to the replica", () => {
   for (let tick = 0; tick < 100; tick += 1) port.tick();
   harness.turns(300);
   expect([questions, peer.read().length]).toEqual([1, 0]);
+});
+
+test.each([
+  [true, "ready", "opening"],
+  [true, "no_quorum", "no_quorum"],
+  [false, "ready", "ready"],
+])("if rehearses is %s, a replica that is %s reports %s", (rehearses, condition, reported) => {
+  const { bus } = new BusHarness({ bus: { replica: 2, replicaCount: 3 } });
+  const replica = () => ({}) as Replica;
+  const port = new StatusPort({ bus, replica, isDiskFull: () => false, reserve: 0 });
+  vi.spyOn(port, "servingHealth", "get").mockReturnValue({ condition } as Health);
+  port.rehearses = rehearses;
+  expect(port.health.condition).toBe(reported);
 });
