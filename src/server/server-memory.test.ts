@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { canDiscard } from "../native/system/memory.ts";
-import { booksMisfit, memoryOf } from "./server-memory.ts";
+import { booksMisfit, hasRoomToRehearse, memoryOf } from "./server-memory.ts";
 import type { ServerOptions } from "./server-options.ts";
 
 vi.mock(import("../native/system/memory.ts"), async (original) => ({
@@ -58,4 +58,11 @@ test.each<[string, number, Partial<ServerOptions>, number]>([
   const server = { ...options, development: false, ...given };
   const memory = memoryOf(server, 3, (text) => expect.fail(text), gibibytes * 2 ** 30);
   expect(memory.cacheGridBytes / 2 ** 20).toBe(mebibytes);
+});
+
+test("members on one host share the memory that a rehearsal needs", () => {
+  const hasRoom = (...hosts: string[]) =>
+    hasRoomToRehearse({ ...options, addresses: at(...hosts) }, 2 ** 30);
+  expect(hasRoom("10.0.0.1", "10.0.0.2", "10.0.0.3")).toBe(true);
+  expect(hasRoom("127.0.0.1", "127.0.0.1", "127.0.0.1")).toBe(false);
 });

@@ -29,6 +29,11 @@ function membersPerHost({ addresses, standbys }: ServerOptions): number {
   return Math.max(1, ...hosts.map((host) => hosts.filter((other) => other === host).length));
 }
 
+/** A rehearsal and the early commits take about 330 MiB at once, for which the system would kill a smaller server. */
+export function hasRoomToRehearse(options: ServerOptions, available = memoryBytes()): boolean {
+  return spareBytes(0, available / membersPerHost(options)) >= 0;
+}
+
 /** A quarter of what the other caches leave of this replica's share of the memory. It is committed as it fills. */
 function gridDefault(
   options: ServerOptions,

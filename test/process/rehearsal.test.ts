@@ -3,13 +3,20 @@
  * src/server/rehearsal/rehearsal.test.ts. Here, a real process shows that nothing is left behind.
  */
 import { createHash } from "node:crypto";
-import { createReadStream } from "node:fs";
+import { createReadStream, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterEach, expect, test } from "vitest";
 import { sectorSize } from "../../src/core/limits.ts";
 import { superblockCopies, superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { freePorts, until } from "../support/processes/cluster.ts";
-import { cleanUp, format, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
+import {
+  cleanUp,
+  format,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterEach(cleanUp);
 
@@ -64,4 +71,16 @@ test("SIGTERM ends a rehearsal, and the process announces itself and exits with 
   );
   expect(await server.stop()).toEqual({ code: 0, signal: null });
   expect(server.log).toContain("listening on");
+});
+
+test("a member in a small container starts cold instead of outgrowing its limit", async () => {
+  const limitBytes = 192 * 2 ** 20;
+  const { path, metricsPort, options } = await loneMember();
+  const main = join(temporaryFolder(), "limited.mjs");
+  const script = JSON.stringify(pathToFileURL(mainScript).href);
+  writeFileSync(main, `process.constrainedMemory = () => ${limitBytes};\nawait import(${script});`);
+  await ServerProcess.start(path, { ...options, main });
+  const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+  const resident = /^process_resident_memory_bytes (.+)$/m.exec(metrics)![1];
+  expect(Number(resident)).toBeLessThan(limitBytes);
 });
