@@ -10,9 +10,10 @@ import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";
 import { RunLayout } from "./run-layout.ts";
 
-/** 40 blocks on disk, the first of which was let go: its address is the next that is handed out. */
+/** 40 plain blocks on disk, the first of which was let go: its address is the next that is handed out. */
 function damagedRun() {
   const layout = new RunLayout(1, 1);
+  layout.packs = () => false;
   const { grid, file } = layout;
   const index = layout.index(IndexId.code);
   const entries = Array.from({ length: 40 }, (_, row) => ({ row, key: [1, 0] }));
