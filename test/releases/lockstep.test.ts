@@ -142,7 +142,8 @@ test("books, the feed and copies have their pinned digest at level 4, across res
   const lists = [Kind.listEntries, Kind.listNames, Kind.listRecords, Kind.listPostings];
   expect(oldestFirst).toEqual(new Set([...lists, Kind.listTotals]));
   expect(newestFirst).toEqual(new Set(lists));
-  expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
+  const feedKindsOfLevel4 = Object.values(FeedKind).filter((kind) => kind !== FeedKind.balances);
+  expect(feedKinds).toEqual(new Set(feedKindsOfLevel4));
   for (const operation of [Operation.pulse, 240, 241, 242, 243, 244, 245])
     expect(lines.join("\n")).toContain(`operation ${operation},`);
   expect(merged).toEqual(new Set(engine.indexes.group.indexes.keys()));
