@@ -10,6 +10,7 @@ import {
   developmentPreset,
 } from "../../src/wal/data-file.ts";
 import type { Journal } from "../../src/wal/journal.ts";
+import { PrepareRead } from "../../src/wal/prepare-reads.ts";
 import { everyNthSeed, sweep } from "../support/sweeps.ts";
 import {
   crashes,
@@ -83,11 +84,27 @@ test("a prepare does not spill beyond the last op that fits the ring", () => {
   expect(journal.hasRoomFor(op, messageSizeMax)).toBe(true);
 });
 
-test.each([
+const placesOfOp1 = [
   ["slot", layout.prepareAt(1)],
   ["first stride", layout.wholePrepareAt(1, messageSizeMax)],
   ["last stride", layout.wholePrepareAt(4, messageSizeMax) + 8192],
-])("a start refuses a large prepare whose %s is damaged", (_, at) => {
+] as const;
+
+test.each(placesOfOp1)("a read, and so the scrubber, finds damage to the %s", (_, at) => {
+  const { io, journal } = write([messageSizeMax]);
+  const target = memoryBuffer(messageSizeMax);
+  const results: PrepareRead[] = [];
+  const read = (): void => {
+    journal.readPrepare(1, journal.headers, journal.headerAt(1), target, (it) => results.push(it));
+    io.run();
+  };
+  read();
+  io.flip(at + 40, 0);
+  read();
+  expect(results).toEqual([PrepareRead.ok, PrepareRead.damaged]);
+});
+
+test.each(placesOfOp1)("a start refuses a large prepare whose %s is damaged", (_, at) => {
   const io = write([messageSizeMax]).io.afterKill(1);
   io.flip(at + 40, 0);
   expect(openJournal(io, openSuperblock(io), true).recovery.fatal).toMatch(/^Op 1 is lost/);
