@@ -15,7 +15,7 @@
 import { assert } from "../../src/core/assert.ts";
 import { bitCount } from "../../src/core/bits.ts";
 import { replySlotSize, sectorSize } from "../../src/core/limits.ts";
-import { type DataFileLayout, headersPerSector, prepareSlotSize } from "../../src/wal/data-file.ts";
+import { type DataFileLayout, headersPerSector, strideSize } from "../../src/wal/data-file.ts";
 
 export const Zone = { superblock: 0, headers: 1, prepares: 2, replies: 3, grid: 4 } as const;
 
@@ -81,7 +81,7 @@ export class Atlas {
       area.index = Math.floor((fileAt - layout.headerRingAt) / sectorSize);
     } else if (fileAt < layout.repliesAt) {
       area.zone = Zone.prepares;
-      area.index = Math.floor((fileAt - layout.prepareRingAt) / prepareSlotSize);
+      area.index = this.slotAt(fileAt);
     } else if (fileAt < layout.gridAt) {
       area.zone = Zone.replies;
       area.index = Math.floor((fileAt - layout.repliesAt) / replySlotSize);
@@ -90,6 +90,13 @@ export class Atlas {
       area.index = Math.floor((fileAt - layout.gridAt) / layout.blockSize);
     }
     return area;
+  }
+
+  /** A stride of a compact journal counts for its slot, and the spare ones for the last. */
+  private slotAt(fileAt: number): number {
+    const { prepareRingAt, slotCount, slotSize, stridesAt } = this.layout;
+    if (fileAt < stridesAt) return Math.floor((fileAt - prepareRingAt) / slotSize);
+    return Math.min(slotCount - 1, Math.floor((fileAt - stridesAt) / strideSize));
   }
 
   /** Offset of a place. */
@@ -105,7 +112,7 @@ export class Atlas {
   /** Bytes of a place. */
   sizeOf(zone: number): number {
     if (zone === Zone.headers) return sectorSize;
-    if (zone === Zone.prepares) return prepareSlotSize;
+    if (zone === Zone.prepares) return this.layout.slotSize;
     if (zone === Zone.replies) return replySlotSize;
     assert(zone === Zone.grid, "the superblock has rules of its own");
     return this.layout.blockSize;

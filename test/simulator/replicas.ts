@@ -26,6 +26,7 @@ import { watchReplacement } from "./reach/replacements.ts";
 import { watchRoom } from "./reach/room.ts";
 import type { Simulation } from "./simulation.ts";
 import { slowDownSync } from "./slow-syncs.ts";
+import { watchSpills } from "./spills.ts";
 import { holdLog } from "./state-query.ts";
 import { type Counts, Kind } from "./trace.ts";
 import { watched } from "./watched.ts";
@@ -187,6 +188,7 @@ export class Replicas {
     faults.fullDisks.onComposed(place, parts);
     watchConnectedClients(parts, (clients) => simulation.load.onRegister?.(clients));
     watchRoom(place, parts);
+    watchSpills(parts, (name) => this.count(name));
     this.watchPausedOps(parts);
     strainSteps(parts, simulation);
     slowDownSync(faults, place, parts);

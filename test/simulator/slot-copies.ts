@@ -58,10 +58,13 @@ export class SlotCopies {
       const fault = checkSlotHeader(prepare, 0, layout.options.cluster, slot, layout.slotCount);
       if (fault !== Fault.none || !sameHeader(words, 0, one.words, 0)) return false;
       const size = headerMessageSize(words, 0);
+      if (disk.isUnreadable(first)) return false;
+      const whole = layout.wholePrepareAt(slot, size) / sectorSize;
       for (let at = 0; at < size; at += sectorSize) {
-        if (disk.isUnreadable(first + at / sectorSize)) return false;
-        disk[view](first + at / sectorSize, words, at / 4);
+        if (disk.isUnreadable(whole + at / sectorSize)) return false;
+        disk[view](whole + at / sectorSize, words, at / 4);
       }
+      if (!sameHeader(words, 0, one.words, 0)) return false;
       return checksumMatches(bytes, frame.at.checksumBody, bytes, headerSize, size - headerSize);
     });
   }

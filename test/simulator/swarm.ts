@@ -10,7 +10,12 @@ import { portableRunKernels, runKernels } from "../../src/native/kernels/sorted-
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import { type CutPosition, positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
-import { defaultPreset, type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
+import {
+  compactPreset,
+  defaultPreset,
+  type FormatPreset,
+  formatVersion,
+} from "../../src/wal/data-file.ts";
 import { drawAmnesia } from "./amnesia.ts";
 import type { BackupPlan } from "./backup/world.ts";
 import { drawStopUs } from "./clean-stops.ts";
@@ -26,6 +31,7 @@ import { drawStaleReadUs } from "./stale-reads.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { drawTrials, type Trial, withTrials } from "./trial-plans.ts";
 import { drawWideFaults, noWideFaults, type WideFaults } from "./wide-faults.ts";
+import { SizePattern } from "./workload/mix.ts";
 import { narrowEventsMax, Themes } from "./workload/themes.ts";
 
 /** Mean time between faults of a kind, over the whole cluster. Microseconds; 0: never. */
@@ -232,6 +238,8 @@ export const faultNames = {
   night: "nightUs",
   /** Nor is this: the journal of a production file. */
   "long-journal": "longJournal",
+  /** Nor that of an embedded ledger. */
+  "compact-journal": "compactJournal",
   /** No fault either: without it, all members run this release from the start. */
   rollout: "rollout",
   /** Nor is this: batches whose transfers have something in common. */
@@ -268,6 +276,19 @@ const longJournal = { slotCount, checkpointInterval, barOps };
 /** Clients of such a seed ask little and often, so that it gets past a checkpoint or two in the usual time. */
 const longJournalLoad = { eventsMax: 2, thinkUs: 400_000 };
 
+/** The share of the seeds with one replica that have the journal of an embedded ledger. */
+const compactJournalShare = 0.15;
+
+/** A prepare of 255 transfers spills, and one of 2,047 takes a second stride. */
+const compactJournalLoad = {
+  eventsMax: 4200,
+  thinkUs: 400_000,
+  mix: { sizePattern: SizePattern.mostlySmall },
+};
+
+/** Sorted runs that are drawn for larger requests would have more entries than fit a block. */
+const runEventsMax = 400;
+
 /** Few, so that formatted disks are used again. */
 const clientsMaxes = [2, 3, 5, 8] as const;
 
@@ -292,6 +313,9 @@ const pulseStream = 131;
 /** Whether the journal is long. */
 const journalStream = 132;
 
+/** Whether it is compact. This index picks no seed up to 100, and none of the fixed ones of CI. */
+const compactStream = 865;
+
 /** Whether there are books. */
 const booksStream = 140;
 
@@ -304,6 +328,14 @@ const bookEvents = 60;
 /** A quarter of the seeds have them. */
 function drawBookShare(random: Prng, always = false): number {
   return random.chance(0.25) || always ? random.range(5, 9) / 10 : 0;
+}
+
+/** Only one replica of this release can have that journal, so it gives way to whatever asks for more. */
+function drawCompact(seed: bigint, overrides: SwarmOverrides): boolean {
+  const { replicas = 1, standbys = 0, mixed, rollout, longJournal, without } = overrides;
+  if (replicas + standbys > 1 || mixed || rollout || longJournal !== undefined) return false;
+  if (without?.includes("compact-journal")) return false;
+  return stream(seed, Stream.swarm, compactStream).chance(compactJournalShare);
 }
 
 /** Mostly so few that pulses run out of them. */
@@ -396,19 +428,23 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   }
   const standbys = overrides.standbys ?? drawStandbys(seed, replicaCount);
   const short = journals[random.below(journals.length)]!;
-  const journal = isLong ? longJournal : short;
+  const isCompact = drawnReplicas === 1 && isPlain && !isLong && drawCompact(seed, overrides);
+  const journal = isCompact ? compactPreset : isLong ? longJournal : short;
   const clientsDrawn = clientsMaxes[random.below(clientsMaxes.length)]!;
   const clientsMax =
     overrides.load?.clientsMax ?? (busy ? Math.max(...clientsMaxes) : clientsDrawn);
   const extraOps = random.below(2 * short.slotCount);
   const opsMin =
     overrides.ops ??
-    (isLong ? checkpointInterval + 5 * (extraOps + 10) : 2 * short.slotCount + extraOps);
+    (isLong
+      ? checkpointInterval + 5 * (extraOps + 10)
+      : (isCompact ? journal.slotCount : 2 * short.slotCount) + extraOps);
 
   const without = overrides.without ?? [];
   const streamsDrawn = stream(seed, Stream.socket).chance(0.2);
   const drawnLoad = drawLoad(random, clientsMax);
-  const fewAccounts = { ...drawnLoad, ...(busy ? busyLoad : isLong ? longJournalLoad : {}) };
+  const journalLoad = isCompact ? compactJournalLoad : isLong ? longJournalLoad : {};
+  const fewAccounts = { ...drawnLoad, ...(busy ? busyLoad : journalLoad) };
   // With few of them all lie in the page that is always in memory.
   const many = stream(seed, Stream.swarm, accountsStream).chance(0.2);
   const { restless = false } = overrides;
@@ -427,9 +463,13 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const programsMax = bookShare > 0 ? 1 : drawnPrograms;
   const programs = busy || overrides.streams === false ? 0 : Math.min(drawnPrograms, programsMax);
   const accounts = (many ? 10 : 1) * fewAccounts.accounts;
-  const pulseEntriesMax = drawPulseEntries(stream(seed, Stream.swarm, pulseStream));
+  // Small pulses would take most ops after large requests.
+  const pulseEntriesMax = isCompact
+    ? undefined
+    : drawPulseEntries(stream(seed, Stream.swarm, pulseStream));
   const themed = !without.includes("themes");
-  const eventsMax = themed && new Themes(seed).narrow ? narrowEventsMax : fewAccounts.eventsMax;
+  const isNarrow = themed && !isCompact && new Themes(seed).narrow;
+  const eventsMax = isNarrow ? narrowEventsMax : fewAccounts.eventsMax;
   const load = {
     ...fewAccounts,
     accounts,
@@ -466,7 +506,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       pageCache,
     });
   }
-  const isPlainStart = calm || without.includes("rollout");
+  const isPlainStart = calm || isCompact || without.includes("rollout");
   const rolloutKind = overrides.mixed ? "mixed" : isPlainStart ? "none" : "drawn";
   const rollout = {
     ...drawRollout(stream(seed, Stream.rollout), rolloutKind, bookShare > 0 || copies),
@@ -486,7 +526,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     runs: {
       ...drawRuns(
         stream(seed, Stream.swarm, runsStream),
-        load.eventsMax + (bookShare > 0 ? bookEvents : 0),
+        (isCompact ? runEventsMax : load.eventsMax) + (bookShare > 0 ? bookEvents : 0),
         origin,
       ),
       ...overrides.runs,

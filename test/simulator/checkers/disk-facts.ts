@@ -207,8 +207,8 @@ export class DiskFacts {
   /** Reads the rest, after `readsHeader`. @returns Whether the body is intact. */
   private readsBody(replica: number, slot: number): boolean {
     const { prepare, prepareBytes } = this;
-    const first = this.layout.prepareAt(slot) / sectorSize;
     const size = Math.min(prepare[frame.word.size]!, prepareSlotSize);
+    const first = this.layout.wholePrepareAt(slot, size) / sectorSize;
     for (let sector = 1; sector * sectorSize < size; sector += 1) {
       this.machines[replica]!.disk.peekStable(first + sector, prepare, sector * sectorWords);
     }
