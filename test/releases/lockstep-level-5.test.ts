@@ -90,7 +90,8 @@ describe("books that are raised from level 4", () => {
     expect(kinds).toEqual(new Set([...Object.values(beforeLevel8), ...Object.values(FeedStart)]));
     // The statuses from `otherRefused` on belong to level 6.
     expect(statuses.size).toBe(BookStatus.otherRefused - 1);
-    expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
+    const { balances: _balances, ...beforeLevel9 } = FeedKind;
+    expect(feedKinds).toEqual(new Set(Object.values(beforeLevel9)));
     const incoming = [0, TotalsFlag.hasIncoming, TotalsFlag.lacksIncoming];
     expect(twins.requests.totalsFlags).toEqual(
       new Set(incoming.flatMap((flag) => [flag, flag | TotalsFlag.isSum])),
