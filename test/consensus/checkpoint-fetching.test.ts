@@ -184,8 +184,8 @@ describe("a stuck follower of an idle cluster has executed the op of its peers' 
 
   test("it keeps its own checkpoint, from which alone a block of the newer one can be made again", () => {
     const [cluster, primary, follower] = begin(2, { runs: tinyRuns });
-    // Op 21 writes this block of a run, and a merge reads it in op 26.
-    const address = 66;
+    // An op between the two checkpoints writes this block of a run, and a merge reads it in op 26.
+    const address = 45;
     writeUntil(cluster, 24, 40);
     damageBlocks(follower, address);
     cluster.lost.add(Command.block);

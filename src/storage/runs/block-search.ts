@@ -13,7 +13,7 @@
  * A walk resumes from its last position. Six-word entries do not align with parts, so a walk reads their blocks whole.
  *
  * A sheet stays packed in the caches. The search finds the group that matters, and decodes only that one. A walk that
- * goes on into the next group decodes twice as many each time.
+ * goes on into the next group decodes twice as many each time, and one that leaps decodes only two entries.
  */
 
 import { assert } from "../../core/assert.ts";
@@ -21,7 +21,7 @@ import { u64ReadNumber } from "../../core/u128.ts";
 import { groupEntries } from "../../native/kernels/sorted-runs/entry-groups.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
-import { BlockShape } from "./block-shape.ts";
+import { BlockShape, groupsOf } from "./block-shape.ts";
 import { compareTo, firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { entryWordsLong, entryWordsShort, hasMasks } from "./options.ts";
 import { maskedKeyHigh, spanPositions, spanRows } from "./row-masks.ts";
@@ -253,16 +253,21 @@ export class BlockSearch {
     const lowest = Math.max(this.firstOpen, slotFirst);
     const highest = Math.min(this.lastOpen, slotEnd - 1);
     let first = shape.seekGroup(slotWords, blockAt, lowest, highest, sought, 0, 0);
-    let end = first + groupEntries;
-    const size = Math.min(
-      2 * Math.ceil((viewEnd - viewFirst) / groupEntries) * groupEntries,
-      decodedMax,
-    );
-    if (size > 0 && this.ascending && first <= viewEnd) end = first + size;
-    if (size > 0 && !this.ascending && end >= viewFirst) first = Math.max(slotFirst, end - size);
-    end = Math.min(end, slotEnd);
+    let end = Math.min(first + groupEntries, slotEnd);
     if (this.decoded.length === 0) this.decoded = new Uint32Array(decodedMax * entryWordsLong);
-    shape.copy(this.fetcher.kernels, slotWords, blockAt, first, end, this.decoded, 0);
+    const isFirst = viewEnd === 0;
+    if (isFirst || (this.ascending ? first <= viewEnd : end >= viewFirst)) {
+      const size = Math.min(
+        Math.max(1, 2 * groupsOf(viewEnd - viewFirst)) * groupEntries,
+        decodedMax,
+      );
+      if (this.ascending) end = Math.min(first + size, slotEnd);
+      else first = Math.max(slotFirst, first + groupEntries - size);
+      shape.copy(this.fetcher.kernels, slotWords, blockAt, first, end, this.decoded, 0);
+    } else {
+      first = shape.copyNearest(slotWords, blockAt, first, end, sought, this.decoded);
+      end = Math.min(first + 2, end);
+    }
     this.viewFirst = first;
     this.viewEnd = end;
     this.words = this.decoded;

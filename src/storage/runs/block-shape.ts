@@ -175,6 +175,31 @@ export class BlockShape {
     }
   }
 
+  /**
+   * In the group with the entries from `first` up to `end`, finds the last one at or below `sought`, or else the first.
+   * Copies it and the one after it, if the group has that, to `target`. Returns its place.
+   */
+  copyNearest(
+    words: Uint32Array,
+    blockAt: number,
+    first: number,
+    end: number,
+    sought: Uint32Array,
+    target: Uint32Array,
+  ): number {
+    const { entryWords } = this;
+    const at = this.groupAt(words, blockAt, first / groupEntries);
+    let low = 0;
+    for (let high = end - first - 1; low < high; ) {
+      const middle = (low + high + 1) >>> 1;
+      if (compareEntry(words, at, entryWords, middle, sought, 0, 0) <= 0) low = middle;
+      else high = middle - 1;
+    }
+    readEntry(words, at, entryWords, low, target, 0);
+    if (first + low + 1 < end) readEntry(words, at, entryWords, low + 1, target, entryWords);
+    return first + low;
+  }
+
   /** Compares the key of an entry of six words with the id at ids[idAt]. The result is negative, zero or positive. */
   compareId(
     words: Uint32Array,
