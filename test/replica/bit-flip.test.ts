@@ -321,13 +321,15 @@ describe("a flipped bit", sweep, () => {
    * too short for the replay to freeze the next checkpoint.
    */
   const old = new Specimen(3, 73, 280, [3, 1, 2, ...Array<number>(8).fill(0), 3]);
+  /** Its replay needs no filter of account ids, unlike that of `old`. */
+  const unfiltered = new Specimen(6, 73, 280, [3, 1, 2, ...Array<number>(8).fill(0), 3]);
   /** A few ops after it was formatted. */
   const young = new Specimen(2, 1, 10, []);
   const random = new Prng(1);
 
   test("has its place in one region, and regions of every kind are tried", () => {
     const kinds = new Set<string>();
-    for (const { regions, image } of [old, young]) {
+    for (const { regions, image } of [old, unfiltered, young]) {
       let end = 0;
       for (const { kind, fate, from, to } of regions) {
         expect(from).toBe(end);
@@ -356,6 +358,8 @@ describe("a flipped bit", sweep, () => {
   });
   test("in the grid makes the start refuse, or stops who reads it, and the block is named", () => {
     tryKinds(old, grid, random);
+    const ofFilters = grid.filter(([kind]) => kind.includes("filters"));
+    tryKinds(unfiltered, ofFilters, random);
   });
   test("in bytes that nobody reads does no harm", () => tryKinds(old, dead, random));
   test("in a file that was formatted a moment ago is no different", () => {
