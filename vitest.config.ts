@@ -26,7 +26,7 @@ const groups = {
   isolated: waiting(true),
   /** Real servers and sockets. */
   servers: waiting(false),
-  /** Mostly embedded ledgers and commands in the test's own process. A newer Node.js runs these much faster. */
+  /** Mostly embedded ledgers and commands in the test's own process. */
   books: waiting(false),
   /** The simulator adds its probes to the classes of the product. */
   simulator: computing(),
@@ -150,7 +150,7 @@ export default defineConfig({
     pool: "forks",
     execArgv: workerFlags,
     // Otherwise each group, in each run, would translate the same sources again. Entries are found by a file's content.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     sequence: { sequencer: LongestFirst },
   },
 });

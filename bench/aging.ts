@@ -62,7 +62,7 @@ try {
   const all: number[] = [];
   const busy: number[] = [];
   const { pid } = servers[0]!;
-  for (let beforeMs = mainThreadMs(pid); large.transfers < Number(values.transfers); ) {
+  for (let beforeMs = mainThreadMs(pid); large.transfers < Number(values.transfers);) {
     all.push(...(await large.timed(1)));
     const afterMs = mainThreadMs(pid);
     busy.push(afterMs - beforeMs);

@@ -176,7 +176,7 @@ async function restoreAll(cluster: ClusterProcesses, folder: string, to: Moment)
   await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
   const client = createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) });
   const found = new Uint8Array(to.transfers);
-  for (let from = 0n; ; ) {
+  for (let from = 0n; ;) {
     const page = await client.queryTransfers({ timestamp_min: from, limit: 8189 });
     if (page.length === 0) break;
     for (const { id } of page) {

@@ -13,7 +13,7 @@ const ledger = await openLedger(join(folder, "ledger"));
 async function measure(name: string, options: FeedOptions): Promise<void> {
   const start = performance.now();
   let count = 0;
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const page = await ledger.readEvents({ ...options, after });
     count += page.events.length;
     if (page.remaining === 0) break;

@@ -86,7 +86,7 @@ class Build {
       () => goesOn,
       () => server.order().then(() => onAnswer()),
     );
-    for (const end = server.orders.count + entries; server.orders.count < end; ) await answer();
+    for (const end = server.orders.count + entries; server.orders.count < end;) await answer();
     await Promise.all(killed.map((index) => server.kill(index)));
     const began = new Date();
     const programs = restarted.map((index) => server.launch(index));

@@ -1,7 +1,7 @@
 # The image of a replica or the backup. From the project's folder:
 #   docker build -f deploy/Dockerfile -t pacioli .
 # docs/operating/deploy.md says how to run it.
-FROM node:24-bookworm AS build
+FROM node:26-bookworm AS build
 WORKDIR /source
 COPY . .
 RUN npm run build \
@@ -9,7 +9,7 @@ RUN npm run build \
   && mkdir /app && cd /app \
   && npm install --omit=dev --no-audit --no-fund /tmp/pacioli-*.tgz
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /app /app
 RUN mkdir /data && chown node:node /data
 ENV PATH=/app/node_modules/.bin:$PATH

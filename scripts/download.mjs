@@ -3,8 +3,8 @@
 // Exits with 0 only if it has them all.
 // Usage: node scripts/download.mjs NAME…
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { build, unpack, works } from "./debian-packages.mjs";
 
 /** Each function takes the entry's folder. `get` runs unless `has`. `finish` runs whenever the program is there. */
@@ -37,14 +37,8 @@ const table = {
     advice: "put its jars into build/jackson/",
   },
   nginx: { has: runs("-v", "nginx"), get: debian(["nginx"], "usr/sbin") },
-  "node-24": {
-    has: findNode24,
-    get: (folder) =>
-      process.env["PACIOLI_NODE_24"] || conda("nodejs=24")(join(folder, "conda-forge")),
-    finish: linkNode24,
-    advice:
-      "set PACIOLI_NODE_24 to the 'node' of an official Node.js 24, or unset it and install micromamba",
-  },
+  // Early official clients of TigerBeetle do not run on today's Node.js.
+  "node-20": { has: contains("bin/node"), get: conda("nodejs=20"), advice: "it needs micromamba" },
   "off-site": {
     has: contains("bin/rclone", "bin/weed"),
     get: conda("rclone=1.73", "seaweedfs=4.18"),
@@ -122,24 +116,6 @@ function relocateErlang(folder) {
     erl,
     readFileSync(erl, "utf8").replace(installed, () => "ROOTDIR=$ERL_ROOTDIR"),
   );
-}
-
-function findNode24(folder) {
-  const given = process.env["PACIOLI_NODE_24"];
-  const programs = given
-    ? [resolve(given)]
-    : [process.execPath, join(folder, "conda-forge/bin/node")];
-  return programs.find((program) =>
-    spawnSync(program, ["--version"], { encoding: "utf8" }).stdout?.startsWith("v24."),
-  );
-}
-
-/** bin/ holds only `node`, so on the PATH it hides no other program. */
-function linkNode24(folder) {
-  const bin = join(folder, "bin");
-  rmSync(bin, { recursive: true, force: true });
-  mkdirSync(bin, { recursive: true });
-  symlinkSync(findNode24(folder), join(bin, "node"));
 }
 
 /** A script starts the program with the libraries that were unpacked with it. Debian 13 moved both below /usr. */

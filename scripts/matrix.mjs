@@ -11,15 +11,17 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const managers = { pnpm: "10.34.10", yarn: "4.18.1" };
+const managers = { pnpm: "12.31.0", yarn: "4.19.0" };
 const tools = {
-  "@types/node": "20.19.0",
+  "@types/node": "26.6.13",
+  // TypeScript 4.9 cannot read later declarations.
+  "@types/node-20": "npm:@types/node@20.19.0",
   esbuild: "0.28.2",
   jest: "30.5.2",
-  typescript: "7.0.2",
+  typescript: "7.1.2",
   "typescript-4.9": "npm:typescript@4.9.5",
-  vitest: "4.1.12",
-  webpack: "5.114.1",
+  vitest: "5.1.2",
+  webpack: "5.114.6",
 };
 const limitMs = 300_000;
 
@@ -308,7 +310,7 @@ const uses = {
       moduleResolution: "bundler",
     }),
   "TypeScript 4.9, node16": () =>
-    typeScript("ts-old", "typescript-4.9", "app.mts", { module: "node16" }),
+    typeScript("ts-old", "typescript-4.9", "app.mts", { module: "node16", types: ["node-20"] }),
   Jest: async () => {
     const folder = folderOf("projects/jest", {
       "package.json": {},

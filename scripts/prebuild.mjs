@@ -21,7 +21,7 @@ import { prebuiltNames } from "../dist/native/addon-places.js";
 
 process.chdir(join(import.meta.dirname, ".."));
 
-/** The oldest versions of glibc and macOS are those that Node.js 20 supports. */
+/** No system that Node.js supports is older than these versions of glibc and macOS. */
 const zigTargets = {
   "linux-x64": "x86_64-linux-gnu.2.28",
   "linux-x64-musl": "x86_64-linux-musl",

@@ -104,7 +104,7 @@ let sent = 0n;
 /** Moves `count` units one by one, and checks that the balance includes every unit moved so far. */
 async function use(ledger, count) {
   if (sent === 0n) await ledger.createAccounts([account(1n), account(2n)]);
-  for (const end = sent + BigInt(count); sent < end; ) {
+  for (const end = sent + BigInt(count); sent < end;) {
     sent += 1n;
     await ledger.createTransfers([transfer(sent)]);
   }
@@ -126,7 +126,7 @@ async function useServer(addresses, count) {
 
 /** `status` waits only briefly for answers, which an emulated replica may miss. */
 async function primaryOf(ports) {
-  for (const endMs = performance.now() + limitMs; ; ) {
+  for (const endMs = performance.now() + limitMs; ;) {
     const status = start(["status", `--addresses=${ports}`, "--json"]);
     await status.ended;
     const leader = /"leader": \{\s*"replica": (\d)/.exec(status.text);

@@ -2,12 +2,12 @@
 // and a record lets the next run leave out those that have passed.
 //
 // Invariants:
-// - A result counts only for its inputs: the committed files that the stage reads, its version of Node.js and the
+// - A result counts only for its inputs: the committed files that the stage reads, the version of Node.js and the
 //   PACIOLI_ variables. A stage reads every file, unless it declares that it does not read the manual.
 // - While a file that a stage reads differs from the commit, its result is neither read nor written.
 // - A result is recorded only if the inputs were the same before the build, before the stage and after it.
 // - A stage loses its old result before it starts, so a failed or interrupted repeat leaves none.
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   closeSync,
@@ -18,7 +18,7 @@ import {
   renameSync,
   writeFileSync,
 } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 
 const exceptManual = [":(exclude)docs/", ":(exclude,glob)*.md"];
 const failureLinesMax = 40;
@@ -31,10 +31,6 @@ function git(...args) {
   return status === 0 ? stdout.trim() : null;
 }
 
-function nodeVersionOf({ node }) {
-  return node ? execFileSync(node, ["--version"], { encoding: "utf8" }).trim() : process.version;
-}
-
 /** Returns a digest of what the stage would test now, or null if no commit describes that. */
 function inputsOf(stage) {
   const { readsManual = true } = stage;
@@ -43,7 +39,7 @@ function inputsOf(stage) {
   if (!files || git("status", "--porcelain", "--untracked-files=normal", ...paths) !== "")
     return null;
   const settings = Object.entries(process.env).filter(([name]) => name.startsWith("PACIOLI_"));
-  const inputs = JSON.stringify([files, nodeVersionOf(stage), settings.sort()]);
+  const inputs = JSON.stringify([files, process.version, settings.sort()]);
   return createHash("sha256").update(inputs).digest("hex");
 }
 
@@ -71,14 +67,9 @@ function resume(record, inputs) {
 }
 
 /** Resolves with why the program failed, or with null. Without a log, it writes to this process's output. */
-async function execute({ command: [program, ...args], node }, log) {
+async function execute({ command: [program, ...args] }, log) {
   const output = log ? openSync(log, "w") : "inherit";
-  const env = { ...process.env };
-  if (node) env.PATH = dirname(node) + delimiter + env.PATH;
-  const child = spawn(node && program === process.execPath ? node : program, args, {
-    env,
-    stdio: ["ignore", output, output],
-  });
+  const child = spawn(program, args, { stdio: ["ignore", output, output] });
   if (log) closeSync(output);
   const failure = await new Promise((resolve) => {
     child.on("error", ({ message }) => resolve(message));
@@ -115,8 +106,8 @@ function refuse(why) {
 
 /**
  * Resolves with whether all chosen stages have passed.
- * @param stages - `{ command, readsManual, alone, node }` by name, in starting order. Stages with `alone` would
- *   disturb others, so they run last and one at a time. `node` is the path of a Node.js to use instead of this one.
+ * @param stages - `{ command, readsManual, alone }` by name, in starting order. Stages with `alone` would
+ *   disturb others, so they run last and one at a time.
  * @param only - Names of the stages to run, even if they have passed before. Without any, all are chosen.
  * @param jobs - How many stages run at once. If several do, each writes to a file in the folder `logs`.
  * @param record - Path of the record, which git must ignore. Without it every run starts anew.
@@ -163,7 +154,7 @@ export async function runStages(stages, { only = [], jobs = 1, logs, record, bui
       failure = (await execute(stages[name], log)) ?? changeOf(name);
     }
     const seconds = secondsSince(startedMs);
-    const node = nodeVersionOf(stages[name]);
+    const node = process.version;
     if (isRecorded && failure === null)
       writeResult(record, name, { commit, node, seconds, inputs: inputs[name] });
     results.set(name, { seconds, failure });

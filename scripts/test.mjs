@@ -4,7 +4,7 @@
 // --jobs=N runs that many stages at once, and --list prints the stages as JSON.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runStages } from "./stages.mjs";
 
@@ -91,12 +91,6 @@ const simulate = (set) => ["bash", ".ci/simulate", set];
 const tests = (stage, ...args) =>
   script("test.mjs", `--${tier}`, ...args, `--outputFile.json=${join(logs, `${stage}.json`)}`);
 const withoutManual = (command) => ({ command, readsManual: false });
-/** Node.js 24 computes about a quarter faster. The shards and the fixed seeds run the same code on this Node.js. */
-const node24 = resolve("build", "node-24", "bin", "node");
-const computing = (command) => ({
-  ...withoutManual(command),
-  node: existsSync(node24) ? node24 : undefined,
-});
 
 const logs = join("build", "stages");
 
@@ -109,18 +103,18 @@ const shards = [1, 2, 3, 4, 5, 6].map((shard, _, { length }) => {
 
 /** The longest stages come first: one that began last would leave the other processors idle. */
 const release = {
-  coverage: computing(simulate("coverage")),
-  "simulator-canaries": computing(simulate("canaries")),
+  coverage: withoutManual(simulate("coverage")),
+  "simulator-canaries": withoutManual(simulate("canaries")),
   life: withoutManual(tests("life", life)),
-  exhaustive: computing(script("exhaustive.mjs")),
+  exhaustive: withoutManual(script("exhaustive.mjs")),
   ...Object.fromEntries(shards),
-  "books-model": computing(tests("books-model", booksModel)),
-  "fresh-seeds": computing(simulate("fresh")),
+  "books-model": withoutManual(tests("books-model", booksModel)),
+  "fresh-seeds": withoutManual(simulate("fresh")),
   "power-cuts": withoutManual(script("power-cuts.mjs")),
-  "backup-seeds": computing(simulate("backups")),
+  "backup-seeds": withoutManual(simulate("backups")),
   "wine-clone": { command: script("systems/wine-clone.mjs") },
   model: withoutManual(script("model.mjs")),
-  "exhaustive-canaries": computing(script("exhaustive.mjs", "--canaries")),
+  "exhaustive-canaries": withoutManual(script("exhaustive.mjs", "--canaries")),
   "fixed-seeds": withoutManual(simulate("fixed")),
   checks: { command: ["npm", "run", "check"] },
   // Its `npm pack` rewrites dist/, which the other stages run.

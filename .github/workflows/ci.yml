@@ -26,14 +26,9 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      # .ci/run uses both the recommended Node.js and the oldest supported one.
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
-      - run: echo "PACIOLI_NODE_24=$(command -v node)" >>"$GITHUB_ENV"
-      - uses: actions/setup-node@v7
-        with:
-          node-version: "20.19"
+          node-version: 26
           cache: npm
       # Ubuntu restricts the namespaces in which tests mount small file systems.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -52,7 +47,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm test
       # An addon that does not compile would only have its tests left out.
@@ -68,7 +63,7 @@ jobs:
         with:
           persist-credentials: false
       - run: >-
-          git archive HEAD | docker run --rm --interactive --user node node:24-bookworm
+          git archive HEAD | docker run --rm --interactive --user node node:26-bookworm
           sh -c 'mkdir ~/pacioli && cd ~/pacioli && tar -xf - && npm test && test -f build/pacioli.node'
 
   image:

@@ -17,18 +17,13 @@ jobs:
       fail-fast: false
       matrix:
         stage: [tests, matrix, systems, model, exhaustive-canaries, simulator-canaries, fresh-seeds]
-        node: ["24"]
-        # The oldest supported Node.js, where the version matters.
-        include:
-          - { stage: tests, node: "20.19" }
-          - { stage: matrix, node: "20.19" }
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - if: matrix.stage == 'tests' || matrix.stage == 'systems'
         uses: mamba-org/setup-micromamba@v3

@@ -1,5 +1,5 @@
-# Runs the stages of `npm run test:release` side by side, on the oldest supported Node.js. The artifact `report` exists
-# only if all have passed. To resume a run, re-run its failed jobs.
+# Runs the stages of `npm run test:release` side by side. The artifact `report` exists only if all have passed.
+# To resume a run, re-run its failed jobs.
 name: Release tier
 
 on:
@@ -39,7 +39,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: "20.19"
+          node-version: 26
           cache: npm
       - if: startsWith(matrix.stage, 'tests-') || matrix.stage == 'systems' || matrix.stage == 'wine-clone'
         uses: mamba-org/setup-micromamba@v3

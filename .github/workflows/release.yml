@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       - name: Check that the tag names a finished version
         if: github.event_name == 'push'
@@ -59,7 +59,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: 26
       - uses: actions/download-artifact@v8
         with:
           name: release
@@ -75,10 +75,12 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
         system:
-          - image: node:24-alpine
+          - image: node:26-alpine
             setup: apk add g++ linux-headers
           - image: almalinux:8
-            setup: dnf -y install @nodejs:22/common gcc-toolset-13-gcc-c++ && . /opt/rh/gcc-toolset-13/enable
+            setup: >-
+              dnf -y install libatomic gcc-toolset-13-gcc-c++ && . /opt/rh/gcc-toolset-13/enable
+              && export PATH=/node/bin:$PATH
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
@@ -89,9 +91,14 @@ jobs:
         with:
           name: release
           path: build/release
+      # AlmaLinux 8 has no package of Node.js 26, so it gets the official build.
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       # Docker's default profile forbids io_uring.
       - run: >-
           docker run --security-opt seccomp=unconfined --volume "$PWD:/pacioli" --workdir /pacioli
+          --volume "$(dirname "$(command -v node)")/..:/node:ro"
           ${{ matrix.system.image }} sh -c '${{ matrix.system.setup }} && sh .ci/try-package build/release'
 
   # The only job that may write. It runs none of the project's code or dependencies.

@@ -32,7 +32,7 @@ async function arrive(
   call: () => Promise<unknown>,
 ): Promise<number[]> {
   const calls: Promise<number>[] = [];
-  for (let dueMs = performance.now(), endMs = dueMs + 1000 * seconds; dueMs < endMs; ) {
+  for (let dueMs = performance.now(), endMs = dueMs + 1000 * seconds; dueMs < endMs;) {
     if (dueMs > performance.now()) await sleep(Math.max(1, dueMs - performance.now()));
     const fromMs = Math.min(dueMs, performance.now());
     calls.push(call().then(() => performance.now() - fromMs));

@@ -43,7 +43,7 @@ export class Calls {
 
   /** Waits for the answer to a call that has yet to begin. So a pause has ended, and its backlog is done. */
   async untilServed(): Promise<void> {
-    for (const { begun } = this; this.newest <= begun; ) await sleep(beatMs);
+    for (const { begun } = this; this.newest <= begun;) await sleep(beatMs);
   }
 
   /** The longest time without an answer, since this was last called. */

@@ -184,7 +184,7 @@ async function sendTransfers(
         workload.fillTransfers(buffer, load.batch, pending);
         return statementOf(buffer);
       };
-      for (let statement = build(); statement !== null; ) {
+      for (let statement = build(); statement !== null;) {
         const sentMs = performance.now();
         const reply = client.query<{ reason: string }>(statement);
         statement = build();

@@ -42,7 +42,7 @@ export async function tls({ tls: calls }) {
   function input(session, bytes, room) {
     const parts = [];
     let outcome = 0;
-    for (let at = 0; at < bytes.length || (outcome & 4) !== 0; ) {
+    for (let at = 0; at < bytes.length || (outcome & 4) !== 0;) {
       const size = (outcome & 4) !== 0 ? 0 : 5 + bytes.readUInt16BE(at + 3);
       const target = new Uint8Array(room);
       outcome = calls.decrypt(session, bytes, at, size, target, 0, room);

@@ -12,7 +12,7 @@ const glibcLoader = "ld-linux-x86-64.so.2";
 export function prepareMusl() {
   const folder = join(build, "musl");
   const [original, node] = ["node", "node-musl"].map((name) => join(folder, "bin", name));
-  fromCondaForge(folder, "nodejs=24");
+  fromCondaForge(folder, "nodejs=26");
   const program = readFileSync(original);
   program.write("/lib/ld-musl-x86_64.so.1\0", program.indexOf(`/lib64/${glibcLoader}`));
   writeFileSync(node, program, { mode: 0o755 });

@@ -33,7 +33,7 @@ export class BulkWriter {
   /** One call at a time. */
   async append(bytes: Uint8Array): Promise<void> {
     this.buffer ??= freeBuffers.pop() ?? allocatePages(bulkBytes).bytes;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + bulkBytes - this.filled);
       this.buffer.set(part, this.filled);
       this.filled += part.length;
@@ -75,7 +75,7 @@ export class BulkWriter {
 
   private async write(handle: OpenFile): Promise<void> {
     const { buffer, filled, written } = this;
-    for (let at = 0; at < filled; ) {
+    for (let at = 0; at < filled;) {
       at += (await handle.write(buffer!, at, filled - at, written + at)).bytesWritten;
     }
     this.written += filled;

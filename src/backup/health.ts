@@ -150,7 +150,7 @@ export class Health {
 
   async keepSurveying(): Promise<void> {
     const { host } = this.catalog.folder;
-    for (let tookMs = 0; ; ) {
+    for (let tookMs = 0; ;) {
       await host.sleep(Math.max(this.pauseMs, surveyPauseFactor * tookMs), this.signal);
       if (this.signal.aborted) return;
       const startMs = host.monotonicMs();

@@ -119,7 +119,7 @@ export async function aroundDamage(
   plan: (catalog: Catalog) => Promise<Plan>,
 ): Promise<Plan> {
   const damaged = new Set(first.damaged);
-  for (let catalog = first; ; ) {
+  for (let catalog = first; ;) {
     try {
       return await plan(catalog);
     } catch (error) {

@@ -56,7 +56,7 @@ export class PrepareSplitter {
    * @throws {InvalidPrepare}
    */
   *split(input: Uint8Array): Generator<Memory> {
-    for (let at = 0; at < input.length; ) {
+    for (let at = 0; at < input.length;) {
       const { bytes, words } = this.memory;
       const hadHeader = this.filled >= headerSize;
       const wanted = hadHeader ? headerMessageSize(words, 0) : headerSize;

@@ -215,7 +215,7 @@ export class Recorder {
   /** The log continues its last file that is intact. */
   private async readFolder(): Promise<{ catalog: Catalog; start: LogStart | null }> {
     const { folder, cluster } = this.options;
-    for (const damaged = new Set<string>(); ; ) {
+    for (const damaged = new Set<string>(); ;) {
       const catalog = await readCatalog(folder, { damaged });
       if (catalog.identity.cluster !== `${cluster}`) {
         throw new BackupError(

@@ -169,7 +169,7 @@ export async function readPart(
     const wanted = Math.max(0, Math.min(length, status.size - from));
     const words = new Uint32Array(Math.ceil(wanted / 4));
     const bytes = new Uint8Array(words.buffer, 0, wanted);
-    for (let at = 0; at < wanted; ) {
+    for (let at = 0; at < wanted;) {
       const { bytesRead } = await handle.read(bytes, at, wanted - at, from + at);
       if (bytesRead === 0) throw damagedFile(path, "changed while it was read");
       at += bytesRead;

@@ -61,7 +61,7 @@ function draftOn({ path, format }: DraftRequest, io: Io, file: DataFile): Draft 
     drawFileId,
     write(bytes, fileAt) {
       try {
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           at += writeSync(file.fd, bytes, at, bytes.length - at, fileAt + at);
         }
       } catch (error) {

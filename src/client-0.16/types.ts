@@ -17,11 +17,7 @@ export type CreateAccountsError = { index: number; result: CreateAccountError };
 export type CreateTransfersError = { index: number; result: CreateTransferError };
 
 export type Result =
-  | CreateAccountsError
-  | CreateTransfersError
-  | Account
-  | Transfer
-  | AccountBalance;
+  CreateAccountsError | CreateTransfersError | Account | Transfer | AccountBalance;
 export type ResultCallback = (error: Error | null, results: Result[] | null) => void;
 
 /** The two options of 0.16, and all others of `pacioli/client`. */

@@ -111,7 +111,7 @@ class PastAccount {
 
   /** Yields each expiry once, and each transfer at least once. */
   private async *events(since: bigint, timestamp_max: bigint): AsyncGenerator<ChangeEvent> {
-    for (let timestamp_min = since; timestamp_min <= timestamp_max; ) {
+    for (let timestamp_min = since; timestamp_min <= timestamp_max;) {
       const page = await this.client.getChangeEvents(
         { timestamp_min, timestamp_max, limit: pageRows },
         this.options,

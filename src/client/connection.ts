@@ -299,7 +299,7 @@ export class Connection implements Link {
       this.refuse(ErrorCodes.ERR_TLS, "requires TLS, but this client has no TLS settings");
       return;
     }
-    for (let at = 0; at < chunk.length && !this.closed; ) {
+    for (let at = 0; at < chunk.length && !this.closed;) {
       // The buffer is large enough for the current message, or at least for its header.
       const room = this.memory.bytes.length - this.filled;
       const part = chunk.subarray(at, at + room);

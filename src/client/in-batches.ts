@@ -27,7 +27,7 @@ export function inBatches<Event extends Linkable>(
 }
 
 function* cut<Event extends Linkable>(events: readonly Event[], size: number): Generator<Event[]> {
-  for (let from = 0; from < events.length; ) {
+  for (let from = 0; from < events.length;) {
     let end = Math.min(events.length, from + size);
     // The last event of a chain is the first that is not linked to the next.
     if (end < events.length) while (end > from && isLinked(events[end - 1]!)) end -= 1;

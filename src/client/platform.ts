@@ -90,7 +90,7 @@ export function reportTo<Socket extends SocketEvents>(
 
 export const nodePlatform: ClientPlatform = {
   nowMs: () => performance.now(),
-  // Node.js 24 prints a warning about a negative wait.
+  // Node.js prints a warning about a negative wait.
   setTimer: (callback, waitMs) => setTimeout(callback, Math.max(0, waitMs)),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
   // Two steps, so that a whole event loop turn passes, whatever phase the current one is in.

@@ -327,11 +327,7 @@ export type TransferID = bigint;
 export type Event = Account | Transfer | AccountID | TransferID | AccountFilter | QueryFilter;
 /** Any result element of a call. */
 export type Result =
-  | CreateAccountResult
-  | CreateTransferResult
-  | Account
-  | Transfer
-  | AccountBalance;
+  CreateAccountResult | CreateTransferResult | Account | Transfer | AccountBalance;
 
 /** An internal type of the official client, exported for code that refers to it. */
 export type Context = object;

@@ -78,7 +78,7 @@ export function openTlsSocket(
     socket.destroy(Object.assign(new Error(connectTimeoutText), { code }));
   }, withinMs);
   timer.unref();
-  // Node.js 20 ignores these two as options of `tls.connect`.
+  // `tls.connect` documents neither of these two as an option.
   socket.once("connect", () => socket.setNoDelay(true).setKeepAlive(true, keepAliveAfterMs));
   socket.once("secureConnect", () => {
     clearTimeout(timer);

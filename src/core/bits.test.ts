@@ -1,11 +1,11 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bitCount, highestBit, lowestBit } from "./bits.ts";
 
-test("bits are counted and found as in the binary digits, whatever the sign", () => {
+test("bits are counted and found as in the binary digits, whatever the sign", async () => {
   const edges = fc.constantFrom(0, 1, -1, 2 ** 31, -(2 ** 31), 2 ** 32 - 1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(edges, fc.integer()), (word) => {
       const digits = [...(word >>> 0).toString(2)].reverse();
       expect(bitCount(word)).toBe(digits.filter((digit) => digit === "1").length);

@@ -3,7 +3,7 @@ import type { FileHandle } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { Appender } from "./appender.ts";
 
-const turn = (): Promise<void> => new Promise(setImmediate);
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("short writes continue, and the caller may reuse its bytes", async () => {
   const written: number[] = [];

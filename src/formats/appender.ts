@@ -45,7 +45,7 @@ export class Appender {
 
   /** `writeFile` would need a turn of the event loop for each 512 KiB. */
   private async write(size: number): Promise<void> {
-    for (let at = 0; at < size; )
+    for (let at = 0; at < size;)
       at += (await this.file.write(this.copy, at, size - at)).bytesWritten;
   }
 }

@@ -2,7 +2,7 @@
  * Turns the bytes of a user's file into text, as the WHATWG Encoding Standard does: a byte order mark decides, or else
  * `--encoding`, or else UTF-8. Nothing is guessed, because a memo in a wrong encoding would be stored for ever.
  *
- * The decoder is a library's, because that of Node.js 20 reads the € of Windows-1252 as a control character. Every
+ * The decoder is a library's, because that of Node.js misreads parts of EUC-KR and Big5 without an error. Every
  * command loads this file, and the library's tables for East Asia would add 5 ms to each start. So the readers that take
  * `--encoding` import those tables themselves.
  */

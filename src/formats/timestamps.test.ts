@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatTimestamp, readTime, type TimeRules } from "./timestamps.ts";
 import { readZone } from "./zones.ts";
@@ -85,8 +85,8 @@ test("no zone is assumed, and an abbreviation is no --zone", () => {
     expect(readZone(name)).toBeUndefined();
 });
 
-test("every printed timestamp is read back", () => {
-  fc.assert(
+test("every printed timestamp is read back", async () => {
+  await fc.assert(
     fc.property(fc.bigInt(0n, 2n ** 64n - 1n), (ns) => readTime(formatTimestamp(ns)) === ns),
   );
 });

@@ -134,7 +134,7 @@ export class KernelCalls {
     assert(!state.chainOpen, "the kernel takes whole chains");
     let event = first;
     // Each round ends where the memory of a table does. A chain across that end is left to the twin.
-    for (let complete = true; complete && event < end; ) {
+    for (let complete = true; complete && event < end;) {
       const row = transfers.count;
       const room = balances.appendRun(transfers.appendRun(transferIds.roomAt(row, end - event)));
       const created = this.createRun(request, prefetched, event, row, room);

@@ -385,7 +385,7 @@ export class LedgerState {
     const end = transfers.count;
     while (this.indexedEnd < end) this.indexRun();
     // The queue takes only transfers that are still pending, which is not known earlier.
-    for (let row = first; this.requestExpires && row < end; ) row += this.expectExpiries(row);
+    for (let row = first; this.requestExpires && row < end;) row += this.expectExpiries(row);
     for (let index = 0; index < this.resolvedCount; index += 1) {
       const row = this.resolvedRows[index]!;
       // Created and resolved by one request: never entered the queue.

@@ -114,7 +114,7 @@ export class RowCache {
     let from = this.last + 1;
     if (from >= count || rows[from] !== row) {
       from = 0;
-      for (let to = count - 1; from < to; ) {
+      for (let to = count - 1; from < to;) {
         const middle = (from + to) >>> 1;
         if (rows[middle]! < row) from = middle + 1;
         else to = middle;

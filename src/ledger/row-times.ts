@@ -61,7 +61,7 @@ export class RowTimes {
   appendRun(words: Uint32Array, first: number, count: number): void {
     const { rowWords } = this.table;
     let at = first + this.timestampWord;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       this.append(words, at);
       // The rows up to the next mark need only the check.
       const plain = Math.min(left - 1, this.rowOfMark(this.markCount) - this.count);

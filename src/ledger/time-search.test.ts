@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
 import { allocateOnHeap } from "./indexes/slabs.ts";
@@ -144,9 +144,9 @@ class Harness {
   }
 }
 
-test("finds rows by time as a search through all of them would", () => {
+test("finds rows by time as a search through all of them would", async () => {
   const gap = fc.constantFrom(1n, 2n, 1n << 31n, 1n << 32n);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(2 ** 31),
       fc.nat(3 * markRows),

@@ -1,5 +1,4 @@
 // @module-tag quick
-import { constants } from "node:buffer";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -94,9 +93,7 @@ test(
     if (addon === null) throw new Error("the addon is built where the tests run");
     for (let round = 0; round < 10; round += 1) {
       for (const large of [false, true]) {
-        // More than Node.js 20 can wrap: it gives the memory back by itself then.
-        const memory = addon.allocate(2 ** 32 + 4096, large);
-        expect(memory === null).toBe(constants.MAX_LENGTH < 2 ** 32 + 4096);
+        expect(addon.allocate(2 ** 32 + 4096, large)?.memory.byteLength).toBe(2 ** 32 + 4096);
         expect(addon.allocate(2 ** 53 - 1, large)).toBeNull();
       }
     }

@@ -13,7 +13,7 @@ function opsFrom(node: Node, op: number, size = 2 ** 20, replica = node.replica)
   const reads = new LogReads(io, 0, new DataFileLayout(format), replica, () => null);
   const splitter = new PrepareSplitter(format.cluster);
   const ops: number[] = [];
-  for (let length = 1; length > 0; ) {
+  for (let length = 1; length > 0;) {
     const target = new Uint8Array(size);
     reads.read(op + ops.length, splitter.filled, target, (read) => {
       length = read;

@@ -168,7 +168,7 @@ test("the index of a table and that of its pages may take several blocks", async
   pendingStatus.appendZeros(pageIndexRefs(store.settings.level) * pageSize + 1);
   // Rows of zeros take an eighth of their size.
   while (balances.count <= (indexRefs + 8) * balances.rowsPerSheet) {
-    for (let left = opRowsMax; left > 0; ) {
+    for (let left = opRowsMax; left > 0;) {
       const count = balances.appendRun(left);
       balances.tailWords.fill(0, balances.tailAt, balances.tailAt + count * balances.rowWords);
       left -= count;

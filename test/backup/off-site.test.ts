@@ -175,7 +175,7 @@ releaseTest("the bucket restores equal books, and shows no memo", async () => {
 
   // Slow uploads, until the backup has pruned during three. The bucket is complete after each.
   let lastOp = "";
-  for (let overlaps = 0; overlaps < 3; ) {
+  for (let overlaps = 0; overlaps < 3;) {
     const before = prunings();
     lastOp = await postingDuring(uploaded({ RCLONE_TPSLIMIT: "20" }));
     if (prunings() > before) overlaps += 1;

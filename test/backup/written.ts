@@ -80,7 +80,7 @@ export class Written {
   /** Every transfer up to the moment is there and none after it, and the balances are their sums. */
   async expectAt(client: ExtendedClient, moment: bigint): Promise<void> {
     const found: bigint[] = [];
-    for (let from = 0n; ; ) {
+    for (let from = 0n; ;) {
       const page = await client.queryTransfers({ timestamp_min: from, limit: 8000 });
       if (page.length === 0) break;
       found.push(...page.map(({ id }) => id));

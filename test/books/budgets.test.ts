@@ -54,7 +54,7 @@ function postAll(rig: Rig, items: Item[], perRequest: number): void {
 /** Reads a list to its end. Returns the number of items on each page. */
 function pagesOf(rig: Rig, kind: number, fields: Partial<Query> = {}, rows = rowsMax): number[] {
   const counts: number[] = [];
-  for (let query = { ...blankQuery, limit: 1000, ...fields }; ; ) {
+  for (let query = { ...blankQuery, limit: 1000, ...fields }; ;) {
     const body = rig.bodyOf([{ kind, content: encodeQuery(query) }], { rows });
     const { count, more, next } = decodePage(decodeResults(rig.submit(read, body))![0]!.content)!;
     counts.push(count);

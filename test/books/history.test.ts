@@ -85,7 +85,7 @@ function costOf(rig: Rig, kind: number, fields: Partial<Query>, work: number) {
   const budgets = { workPerRow: work / rowsMax, waitsMax: Number.POSITIVE_INFINITY };
   Object.assign(rig.harness.readBudgets, defaultReadBudgets, budgets);
   const cost = { pages: 0, items: 0 };
-  for (let query = { ...blankQuery, ...fields }; ; ) {
+  for (let query = { ...blankQuery, ...fields }; ;) {
     const { count, more, next } = pageOf(rig, kind, query);
     cost.pages += 1;
     cost.items += count;

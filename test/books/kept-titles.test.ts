@@ -3,7 +3,7 @@
  * keeps titles from page to page, which must never show.
  */
 import { EventEmitter, once } from "node:events";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Books, type GeneralLedgerEntry, openBooks } from "../../src/books/index.ts";
 import { Channel } from "../../src/books/transport/channel.ts";
@@ -52,7 +52,7 @@ test.each([levelServed.number, levelLatest.number])(
     const { ledger } = await openShop(":memory:", { levelMax });
     let run = 0;
     const steps = fc.array(fc.array(change, { maxLength: 3 }), { minLength: 6, maxLength: 6 });
-    const property = fc.asyncProperty(steps, fc.boolean(), async (between, isPast) => {
+    const property = fc.property(steps, fc.boolean(), async (between, isPast) => {
       const book = `book${++run}`;
       const books = await openBooks(ledger, { book, chart });
       const other = await openBooks(ledger, { book });

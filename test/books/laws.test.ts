@@ -5,7 +5,7 @@
  *
  * The last release, held at format level 6, breaks three of these laws. That shows that the laws can fail.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { channelOf, openBook } from "../../src/books/book.ts";
 import type { Books, NewEntry, OpenBooksOptions, Side } from "../../src/books/index.ts";
@@ -220,7 +220,7 @@ async function openUnchecked(
 /** Returns the error of the first world that breaks the law, or null. */
 async function breach(law: Law, ledger: Ledger, open = openUnchecked): Promise<unknown> {
   let books = 0;
-  const property = fc.asyncProperty(worlds, async (world) => {
+  const property = fc.property(worlds, async (world) => {
     const accounts = Object.fromEntries(
       world.types.map((type, at) => [`customers:*:${at}`, { type }]),
     );
@@ -233,9 +233,12 @@ async function breach(law: Law, ledger: Ledger, open = openUnchecked): Promise<u
   });
   // A ledger holds only so many books, so no world is shrunk.
   const options = { seed: 93, numRuns: isNightly ? 600 : 40, endOnFailure: true };
-  const { failed, errorInstance, counterexample } = await fc.check(property, options);
+  const error = await fc.assert(property, options).then(
+    () => null,
+    (error: unknown) => error,
+  );
   await ledger.close();
-  return failed ? new Error(JSON.stringify(counterexample), { cause: errorInstance }) : null;
+  return error;
 }
 
 test.each([
@@ -456,7 +459,7 @@ test.each([
     const ledger = await openLedger(":memory:", { now: () => clock.ms });
     onTestFinished(() => ledger.close());
     let [count, refusals, frozenRefusals] = [0, 0, 0];
-    const property = fc.asyncProperty(firms, async (world) => {
+    const property = fc.property(firms, async (world) => {
       const accounts = Object.fromEntries(world.types.map((type, at) => [cards[at], { type }]));
       const chart = {
         zone: "UTC",

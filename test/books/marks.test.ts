@@ -45,7 +45,7 @@ test("the longest list passes money along, and every moment sees all of it or no
   const counts = [first! - 1n, first!, others[247]!, others[248]!].map((knownAt) => {
     const query = { kind: Kind.listEntries, content: encodeQuery({ ...blankQuery, knownAt }) };
     let count = 0;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const [result] = decodeResults(rig.submit(read, rig.bodyOf([query])))!;
       const page = decodePage(result!.content)!;
       query.content = encodeQuery({ ...blankQuery, ...page.next });

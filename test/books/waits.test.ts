@@ -69,7 +69,7 @@ function ask(...items: Item[]) {
 /** Reads a list to its end. */
 function list(kind: number, fields: Partial<Query>) {
   const all = { count: 0, reads: 0, waits: 0, waitsOfPages: [] as number[] };
-  for (let query = fields; ; ) {
+  for (let query = fields; ;) {
     const { results, waits, reads } = ask(queryItem(kind, query));
     const { count, more, next } = decodePage(results[0]!.content)!;
     all.count += count;
@@ -84,7 +84,7 @@ function list(kind: number, fields: Partial<Query>) {
 /** Sends again what a request has left. */
 function askAll(items: Item[]) {
   const all = { reads: 0, waits: 0, waitsOfRequests: [] as number[] };
-  for (let done = 0; done < items.length; ) {
+  for (let done = 0; done < items.length;) {
     const { results, waits, reads } = ask(...items.slice(done));
     done += results.length;
     all.reads += reads;

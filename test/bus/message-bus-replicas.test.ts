@@ -256,7 +256,7 @@ describe("three replicas", () => {
     const harnesses = [replicaOf(io, 0), replicaOf(io, 1)];
     live(harnesses, 200);
     const { counters } = harnesses[0]!.bus;
-    for (const heard = counters.messagesReceived; counters.messagesReceived === heard; )
+    for (const heard = counters.messagesReceived; counters.messagesReceived === heard;)
       run(harnesses, 1);
     run(harnesses, 5);
     live(harnesses, 200);

@@ -151,7 +151,7 @@ export async function startReferenceServer(
     socket.on("close", () => sockets.delete(socket));
     socket.on("error", () => {});
     let buffer = Buffer.alloc(0);
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       buffer = Buffer.concat([buffer, chunk]);
       while (buffer.length >= headerSize) {
         const size = Number(readInteger(buffer, frame.at.size, 4));

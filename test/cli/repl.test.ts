@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
 import type { Terminal } from "../../src/formats/terminal/terminal.ts";
@@ -48,7 +48,7 @@ describe("statements", () => {
     }
   });
 
-  test("all fields come back as they were written, however they are parted", () => {
+  test("all fields come back as they were written, however they are parted", async () => {
     const names = Object.entries(forms["create_transfers"]!.fields);
     const space = fc.constantFrom(" ", "\n", "\t ", "\r\n");
     const object = fc.record(
@@ -62,7 +62,7 @@ describe("statements", () => {
       ),
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(object, { minLength: 1, maxLength: 4 }), space, (objects, gap) => {
         const written = objects.map((fields) =>
           Object.entries(fields)

@@ -1,12 +1,12 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { formatAmount, parseAmount } from "../../src/client/amounts.ts";
 import { amount_max } from "../../src/client/records.ts";
 
 describe("amounts", () => {
-  test("every amount comes back at every scale", () => {
-    fc.assert(
+  test("every amount comes back at every scale", async () => {
+    await fc.assert(
       fc.property(fc.bigInt(0n, amount_max), fc.integer({ min: 0, max: 38 }), (amount, scale) => {
         const text = formatAmount(amount, scale);
         expect(parseAmount(text, scale)).toBe(amount);

@@ -1,6 +1,6 @@
 // @module-tag quick
 /** Records of the client against the reference codec, which shares no code with it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   readAccount,
@@ -75,8 +75,8 @@ function written(size: number, write: (memory: Memory) => void): Uint8Array {
   return memory.bytes.slice(16, size + 16);
 }
 
-test("records are written as the protocol lays them out, and read back", () => {
-  fc.assert(
+test("records are written as the protocol lays them out, and read back", async () => {
+  await fc.assert(
     fc.property(accounts, transfers, (account, transfer) => {
       const accountBytes = written(128, (memory) => {
         writeAccount(memory, 4, account);
@@ -92,8 +92,8 @@ test("records are written as the protocol lays them out, and read back", () => {
   );
 });
 
-test("filters are written as the protocol lays them out", () => {
-  fc.assert(
+test("filters are written as the protocol lays them out", async () => {
+  await fc.assert(
     fc.property(accountFilters, queryFilters, (accountFilter, queryFilter) => {
       const bytes = written(128, (memory) => writeAccountFilter(memory, 4, accountFilter));
       const expected = accountFilterCodec.encode({ ...accountFilter, reserved: 0n });
@@ -105,10 +105,10 @@ test("filters are written as the protocol lays them out", () => {
   );
 });
 
-test("change events are read as the protocol lays them out, and their filter is written so", () => {
+test("change events are read as the protocol lays them out, and their filter is written so", async () => {
   const timestamps = fc.record({ timestamp_min: bits(64), timestamp_max: bits(64) });
   const bytes = fc.uint8Array({ minLength: 384, maxLength: 384 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, timestamps, number(32), (event, range, limit) => {
       event.fill(0, 89, 128);
       const memory = allocateMemory(400);

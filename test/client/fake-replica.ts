@@ -166,7 +166,7 @@ export class FakeReplica {
     socket.on("close", () => this.sockets.delete(socket));
     socket.on("error", () => {});
     let waiting = new Uint8Array(0);
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       const bytes = new Uint8Array(waiting.length + chunk.length);
       bytes.set(waiting);
       bytes.set(chunk, waiting.length);

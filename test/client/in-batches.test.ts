@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { inBatches } from "../../src/client/in-batches.ts";
 import { TransferFlags } from "../../src/client/records.ts";
@@ -12,9 +12,9 @@ test("a batch is as large as the protocol's largest", () => {
   expect(batchEventsMax).toBe(8189);
 });
 
-test("nothing is lost or moved, no chain is cut, and no batch could take the next chain as well", () => {
+test("nothing is lost or moved, no chain is cut, and no batch could take the next chain as well", async () => {
   const event = fc.record({ flags: fc.constantFrom(0, 0, linked, linked | pending, pending) });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(event, { maxLength: 60 }),
       fc.integer({ min: 8, max: 20 }),

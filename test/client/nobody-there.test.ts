@@ -76,7 +76,7 @@ test.each([
   expect(texts).toEqual([]);
 });
 
-test("calls that fail one after another set no negative timer, of which Node.js 24 warns", async () => {
+test("calls that fail one after another set no negative timer, of which Node.js warns", async () => {
   const [port] = await freePorts(1);
   const client = createClient({
     cluster_id: 0n,

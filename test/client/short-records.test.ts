@@ -1,6 +1,6 @@
 // @module-tag quick
 /** Records that leave fields out: what is filled in, and what is refused because a default would hide a mistake. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { ExtendedClient } from "../../src/client/client.ts";
 import { inBatches } from "../../src/client/in-batches.ts";
@@ -68,7 +68,7 @@ test("a batch may mix records with all fields, with some, and with fields of the
   );
 });
 
-test("any fields may be missing that may be missing", () => {
+test("any fields may be missing that may be missing", async () => {
   const optional = [
     "user_data_128",
     "user_data_64",
@@ -85,8 +85,8 @@ test("any fields may be missing that may be missing", () => {
     flags: fc.constantFrom(0, linked, pending),
     pending_id: fc.bigInt({ min: 0n, max: 9n }),
   });
-  return fc.assert(
-    fc.asyncProperty(values, fc.subarray(optional), async (fields, left) => {
+  return await fc.assert(
+    fc.property(values, fc.subarray(optional), async (fields, left) => {
       const all = Object.entries(makeTransfer(1n, 1n, 2n, 3n, fields));
       const short = Object.fromEntries(all.filter(([name]) => !left.includes(name)));
       const zeros = Object.fromEntries(

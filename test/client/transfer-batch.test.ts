@@ -1,7 +1,7 @@
 // @module-tag quick
 /** Batches without objects: the same bytes as batches of objects, and the same results. */
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { writeTransfer } from "../../src/client/codec.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
@@ -32,8 +32,8 @@ const transfers: fc.Arbitrary<Transfer> = fc.record({
   timestamp: bits(64),
 });
 
-test("fields are written as those of objects are, by numbers as well, and read back", () => {
-  fc.assert(
+test("fields are written as those of objects are, by numbers as well, and read back", async () => {
+  await fc.assert(
     fc.property(fc.array(transfers, { minLength: 1, maxLength: 5 }), fc.boolean(), (all, small) => {
       const batch = new TransferBatch(5);
       const expected = allocateMemory(5 * 128);

@@ -375,7 +375,7 @@ export class Cluster {
   tick(): void {
     this.time.now += tickNs;
     for (const node of this.nodes) if (node.up) node.tick();
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const node of this.nodes) {
         if (node.opened && node.up) node.turn();

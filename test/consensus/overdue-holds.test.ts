@@ -224,7 +224,7 @@ test("a write finds the till free behind as many released holds as a step lists"
     (cart: number) =>
       entryItem(`end ${cart}`, [], { settles: true, link: `cart ${cart}`, hasLines: true }),
   ]) {
-    for (const items = times(4096, make); items.length > 0; ) {
+    for (const items = times(4096, make); items.length > 0;) {
       shop.give(shop.client, post, ...items.slice(0, 1024));
       const results = shop.results();
       expect(new Set(results.map(({ status }) => status))).toEqual(new Set(["ok"]));

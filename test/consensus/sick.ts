@@ -64,7 +64,7 @@ export function starve(cluster: Cluster, { replica }: Node, ticks: number): void
 export function writeFor(cluster: Cluster, seconds: number): number {
   const endMs = cluster.time.monotonicMs() + 1000 * seconds;
   let longestMs = 0;
-  for (let nowMs = cluster.time.monotonicMs(); nowMs < endMs; ) {
+  for (let nowMs = cluster.time.monotonicMs(); nowMs < endMs;) {
     cluster.ask();
     longestMs = Math.max(longestMs, cluster.time.monotonicMs() - nowMs);
     // The files in memory are small, so it pauses.

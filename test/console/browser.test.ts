@@ -112,7 +112,6 @@ afterAll(async () => {
 /** The text of the finished page. */
 async function shown(): Promise<string> {
   await settled(page);
-  // biome-ignore lint/performance/useDomNodeTextContent: hidden text must not count.
   return (await page.innerText("main")).replace(/\s+/g, " ");
 }
 

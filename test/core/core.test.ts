@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { defineLayout } from "../../src/core/layout.ts";
 import { Prng } from "../../src/core/prng.ts";
@@ -34,10 +34,10 @@ function read(words: Uint32Array, at: number): bigint {
   return value;
 }
 
-test("128-bit arithmetic on words equals bigint arithmetic", () => {
+test("128-bit arithmetic on words equals bigint arithmetic", async () => {
   const words = new Uint32Array(12);
   const modulus = 1n << 128n;
-  fc.assert(
+  await fc.assert(
     fc.property(u128, u128, (a, b) => {
       write(words, 0, a);
       write(words, 4, b);
@@ -54,9 +54,9 @@ test("128-bit arithmetic on words equals bigint arithmetic", () => {
   );
 });
 
-test("64-bit helpers equal bigint arithmetic", () => {
+test("64-bit helpers equal bigint arithmetic", async () => {
   const words = new Uint32Array(2);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }),
       fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),

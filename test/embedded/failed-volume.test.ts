@@ -11,7 +11,7 @@ afterAll(cleanUp);
 
 const built = (path: string): string => JSON.stringify(resolve("dist", path));
 
-/** Runs `body`, in which `volume.code = "EROFS"` fails the volume. As in Node.js 24, `rmSync` then gives no code. */
+/** Runs `body`, in which `volume.code = "EROFS"` fails the volume. As in Node.js, `rmSync` then gives no code. */
 function program(body: string): string[] {
   const script = `
     const volume = { code: null };

@@ -19,7 +19,7 @@ test(
     );`;
     // Where an engine takes a gigabyte for its index at once. It never touches most of it.
     const node = `exec '${process.execPath}' --max-old-space-size=100 --eval '${program}'`;
-    // Each arena of malloc reserves 64 MiB, and with them Node.js 24 alone would reach the limit.
+    // Each arena of malloc reserves 64 MiB, and with them Node.js alone would reach the limit.
     const { stdout, stderr } = shell(`export MALLOC_ARENA_MAX=1; ulimit -v 1500000; ${node}`);
     expect(stdout, stderr).toMatch(
       /^refused: '.*books\.pacioli' cannot be opened: .* bytes of memory\n$/,

@@ -231,7 +231,7 @@ async function likeTigerBeetle(): Promise<number> {
       .on("close", () => far.destroy())
       .pipe(far);
     let rest = Buffer.alloc(0);
-    far.on("data", (chunk) => {
+    far.on("data", (chunk: Buffer) => {
       rest = Buffer.concat([rest, chunk]);
       while (rest.length >= headerSize && rest.length >= rest.readUInt32LE(frame.at.size)) {
         const bytes = new Uint8Array(rest.subarray(0, rest.readUInt32LE(frame.at.size)));

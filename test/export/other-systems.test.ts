@@ -1,6 +1,6 @@
 /** Imports of ledgers from other systems: shared times, other columns, other number types, and honest reports. */
 import { writeFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parquetWriteBuffer, type SchemaElement } from "hyparquet-writer";
 import { afterAll, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
@@ -221,7 +221,7 @@ test("the ledger books whatever passes the check", async () => {
     fc.constantFrom(...flags),
     fc.nat(20),
   );
-  for (const candidates of fc.sample(fc.array(row, { minLength: 60, maxLength: 60 }), {
+  for (const candidates of await fc.sample(fc.array(row, { minLength: 60, maxLength: 60 }), {
     seed: 1,
     numRuns: 4,
   })) {

@@ -107,7 +107,7 @@ const emptyStructs = (count: number): Buffer =>
 const longList = [0x19, 0xf8, ...varint(30_000_000), 0];
 const tooLarge = "rewrite it with smaller groups";
 
-/** 512 MiB with the 48 that Node.js 20 starts with. Later versions also count the room that they reserve for code. */
+/** The limit is 512 MiB, of which Node.js counts as 48. The room that it reserves for code is not counted. */
 function dataLimitKiB(): number {
   const status = shell(`'${process.execPath}' -p 'fs.readFileSync("/proc/self/status", "utf8")'`);
   return (512 - 48) * 1024 + Number(/VmData:\s*(\d+)/.exec(status.stdout)![1]);

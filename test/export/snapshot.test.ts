@@ -109,7 +109,7 @@ test("expiries appear wherever they are: between batches, among single transfers
     );
   async function expectEvents(since: bigint): Promise<void> {
     const expected: string[] = [];
-    for (let timestamp_min = since; ; ) {
+    for (let timestamp_min = since; ;) {
       const events = await held.getChangeEvents({ timestamp_min });
       if (events.length === 0) break;
       expected.push(

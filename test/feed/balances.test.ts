@@ -30,7 +30,7 @@ async function openBoth(levelMax: number) {
 
 async function eventsOf(read: ReadEvents, options: FeedOptions): Promise<FeedEvent[]> {
   const events: FeedEvent[] = [];
-  for (let { after } = options; ; ) {
+  for (let { after } = options; ;) {
     const page = await read({ ...options, after });
     events.push(...page.events);
     if (page.remaining === 0) return events;

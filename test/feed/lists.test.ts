@@ -32,7 +32,7 @@ async function openLists() {
 
 async function pagesOf(read: ReadEvents, options: FeedOptions): Promise<FeedEvent[][]> {
   const pages: FeedEvent[][] = [];
-  for (let { after } = options; ; ) {
+  for (let { after } = options; ;) {
     const { events, cursor, remaining, nextTimestamp } = await read({ ...options, after });
     pages.push(events);
     expect(cursor).toBe(events.at(-1)!.cursor);

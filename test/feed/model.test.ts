@@ -125,7 +125,7 @@ class World extends Rig {
 
   /** Adds the rest of the feed to `events`. */
   async drain(events: FeedEvent[], options: FeedOptions = {}): Promise<FeedEvent[]> {
-    for (let next: bigint | undefined; ; ) {
+    for (let next: bigint | undefined; ;) {
       const page = await this.page({ ...options, after: events.at(-1)?.cursor });
       if (next !== undefined) expect(page.events[0]!.timestamp).toBe(next);
       events.push(...page.events);

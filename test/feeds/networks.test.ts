@@ -4,13 +4,11 @@
  * stands for each, and reaches it through a Unix socket.
  */
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import http from "node:http";
 import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { createServer as createTlsServer } from "node:tls";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
-import { projectRoot } from "../../src/service/project-root.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import {
   type Host,
@@ -171,7 +169,7 @@ describe("on a test host", needs("testHosts"), () => {
 
 describe("beyond loopback", needs("testHosts"), () => {
   /** The feed's host has the names `near`, `far` and `both`. Each serves this port of the machine as port 4001. */
-  async function around(port: number, node = process.execPath) {
+  async function around(port: number) {
     const { network, host } = await setUp({ port, args: "" });
     const far = await network.host("far", "10.0.0.1");
     await Promise.all([host, far].map((each) => relay(network, each, port, 4001)));
@@ -184,7 +182,14 @@ describe("beyond loopback", needs("testHosts"), () => {
       const [variables, args] = [/^[A-Z]/, /^[^A-Z]/].map((kind) =>
         words.filter((word) => kind.test(word)),
       );
-      return host.start(...env, ...variables!, node, mainScript, ...args!, "--addresses=4000");
+      return host.start(
+        ...env,
+        ...variables!,
+        process.execPath,
+        mainScript,
+        ...args!,
+        "--addresses=4000",
+      );
     }
     return { network, far, run };
   }
@@ -292,12 +297,7 @@ describe("beyond loopback", needs("testHosts"), () => {
       await delivers(run(`feed CURSOR --to=${to}`));
   });
 
-  test("a webhook takes the proxy that Node.js would, but gives it nothing in the clear", async ({
-    skip,
-  }) => {
-    const knowsProxies = process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
-    const node = knowsProxies ? process.execPath : join(projectRoot, "build/node-24/bin/node");
-    skip(!existsSync(node), "Node.js 24 is missing; run node scripts/download.mjs node-24");
+  test("a webhook takes the proxy that Node.js would, but gives it nothing in the clear", async () => {
     const port = Number(new URL((await Receiver.create()).url).port);
     // This server is both a receiver and a proxy. A request for a proxy has a whole URL as its path.
     const asked = new Set<string>();
@@ -305,7 +305,7 @@ describe("beyond loopback", needs("testHosts"), () => {
       asked.add(request.url!);
       request.resume().on("end", () => response.end());
     });
-    const { network, run } = await around(await portOf(proxy), node);
+    const { network, run } = await around(await portOf(proxy));
     const { cert, key, files } = await credentialsOfFar(network.folder);
     const tlsPort = await portOf(tlsBefore(port, { cert, key }));
     proxy.on("connect", ({ url }, near) => {

@@ -119,7 +119,7 @@ nightlyTest(
     expect([...new Set(receiver.accepted)]).toEqual(events);
 
     const changes: ChangeEvent[] = [];
-    for (let page = await client.getChangeEvents({}); page.length > 0; ) {
+    for (let page = await client.getChangeEvents({}); page.length > 0;) {
       changes.push(...page);
       page = await client.getChangeEvents({ timestamp_min: page.at(-1)!.timestamp + 1n });
     }

@@ -83,7 +83,7 @@ export function ext4(folder, image, mebibytes) {
 /** Writes a file that takes all space but some. Bytes. */
 export function fill(path, left = 0) {
   if (left > 0) appendFileSync(`${path}.left`, new Uint8Array(left));
-  for (let size = 1024 * 1024; size >= 4096; ) {
+  for (let size = 1024 * 1024; size >= 4096;) {
     try {
       appendFileSync(path, new Uint8Array(size));
     } catch (error) {

@@ -1,6 +1,6 @@
 // @module-tag nightly
 /** Requests made from the routes' own schemas, half of them damaged. `Api` checks that each answer is documented. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import type { Route } from "../../src/edges/gateway/route.ts";
 import { routes } from "../../src/edges/gateway/routes.ts";
@@ -163,9 +163,9 @@ test("no request gets a 5xx, and every answer fits its schema", sweep, async () 
       weight: route.body ? 3 : 1,
     })),
   );
-  const requests = fc
-    .sample(fc.oneof(...kinds), { numRuns: sized(1500, 10_000), seed: 1 })
-    .values();
+  const requests = (
+    await fc.sample(fc.oneof(...kinds), { numRuns: sized(1500, 10_000), seed: 1 })
+  ).values();
   const succeeded = new Set<string>();
   const statuses = new Set<number>();
   async function work(): Promise<void> {

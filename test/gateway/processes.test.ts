@@ -191,7 +191,7 @@ test("two gateways and the primary are killed under retrying callers: each entry
   await callers;
   expect(retries).toBeGreaterThan(0);
   const booked: [string, string][] = [];
-  for (let after = ""; after !== undefined; ) {
+  for (let after = ""; after !== undefined;) {
     const { items, next } = (await patient.get(`${book}/entries?limit=1000${after}`)).body;
     for (const { key, recorded } of items) booked.push([key, recorded]);
     after = next && `&after=${next}`;

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { ada, chart, line } from "../books/shop.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { lastRelease, releasedMain } from "../releases/released.ts";
@@ -27,6 +28,8 @@ import { sized, sweep } from "../support/sweeps.ts";
 import { installOfficial, withSuite } from "./official-suite.ts";
 
 const versions = sized<string[]>([], ["0.16.4", "0.16.29", "0.16.44", "0.16.66", "0.17.0"]);
+/** On today's Node.js, `id()` of the clients up to 0.16.44 throws. `.ci/download nightly` fetches this one. */
+const node20 = join(projectRoot, "build/node-20/bin/node");
 let folder = "";
 const fileOf = (version: string, name: string) =>
   join(folder, "node_modules", `client-${version}`, "dist", name);
@@ -111,16 +114,16 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   await cluster.stop();
 });
 
-// These need Node.js 20: on 24, `id()` of the clients up to 0.16.44 throws before they reach a server.
 for (const version of versions) {
   test(`the official client ${version} passes its own tests`, sweep, async () => {
     const { code, output, passed } = await withSuite(async (runSuite) => {
       const path = join(temporaryFolder(), "0.pacioli");
       format(path);
       const server = await ServerProcess.start(path);
-      return runSuite(`${server.port}`, { program: fileOf(version, "test.js") }).finally(() =>
-        server.stop(),
-      );
+      return runSuite(`${server.port}`, {
+        program: fileOf(version, "test.js"),
+        node: node20,
+      }).finally(() => server.stop());
     });
     expect(code, output).toBe(0);
     expect(passed).toBeGreaterThan(10);

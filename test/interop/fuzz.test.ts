@@ -199,7 +199,7 @@ async function attack(random: Prng, server: ServerProcess): Promise<void> {
   sendSurvivors(random, connection, list);
   if (random.chance(0.1)) {
     // The queue of answers is short and full: pings repeat until one pong gets through.
-    for (const deadline = performance.now() + replyLimitMs; ; ) {
+    for (const deadline = performance.now() + replyLimitMs; ;) {
       connection.send(makePing(session.client, session.session));
       const pong = await connection.receive((m) => m[at.command] === command.pongClient, 200);
       if (pong !== null) break;

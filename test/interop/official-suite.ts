@@ -52,6 +52,8 @@ export interface SuiteOptions {
   readonly onPassed?: (count: number) => void;
   /** A copy of the program that finds another client. */
   readonly program?: string;
+  /** The path of the Node.js that runs it. */
+  readonly node?: string;
 }
 
 /** Runs the program to its end. @param addresses - As the client takes them. */
@@ -72,10 +74,10 @@ export function withSuite<Result extends SuiteResult>(
 
 function run(
   addresses: string,
-  { onPassed = () => {}, program = suitePath }: SuiteOptions = {},
+  { onPassed = () => {}, program = suitePath, node = process.execPath }: SuiteOptions = {},
 ): Promise<SuiteResult> {
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, [program], {
+    const child = spawn(node, [program], {
       env: { ...process.env, TB_ADDRESS: addresses },
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -44,7 +44,7 @@ export class RawConnection {
       });
     });
     socket.on("error", () => {}); // "close" follows.
-    socket.on("data", (chunk) => this.take(chunk));
+    socket.on("data", (chunk: Buffer) => this.take(chunk));
   }
 
   /** @param tls - Default: a plain connection. */
@@ -267,7 +267,7 @@ export class RawSession extends SessionState {
 
   /** Sends again every second until the answer comes, as every client does. */
   async roundTripRetrying(message: Uint8Array, limitMs = replyLimitMs): Promise<Uint8Array> {
-    for (const deadline = performance.now() + limitMs; ; ) {
+    for (const deadline = performance.now() + limitMs; ;) {
       try {
         return await this.roundTrip(message, 1000);
       } catch (error) {

@@ -25,7 +25,7 @@ async function sendAll(
   const buffer = drive.io.files.allocate(total);
   fillPattern(buffer.bytes, seed);
   const random = new Prng(seed);
-  for (let at = 0; at < total; ) {
+  for (let at = 0; at < total;) {
     const length = Math.min(total - at, random.range(1, 200 * KiB));
     expect(await drive.send(socket, buffer, at, length)).toBe(length);
     at += length;
@@ -40,7 +40,7 @@ async function receiveAll(
 ): Promise<void> {
   const buffer = drive.io.files.allocate(total);
   const random = new Prng(seed + 1);
-  for (let at = 0; at < total; ) {
+  for (let at = 0; at < total;) {
     const length = Math.min(total - at, random.range(1, 100 * KiB));
     const whole = random.chance(0.3);
     const received = await drive.receive(socket, buffer, at, length, whole);
@@ -189,7 +189,7 @@ export function streamConformance(make: MakeIo): void {
         }
       })();
       // Until a while passes without progress.
-      for (let before = -1; before !== sent; ) {
+      for (let before = -1; before !== sent;) {
         before = sent;
         await drive.timeout(100);
       }

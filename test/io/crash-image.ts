@@ -38,7 +38,7 @@ export class BaseImage {
     const chunk = new Uint8Array(1024 * 1024);
     const fd = openSync(path, "r");
     try {
-      for (let at = 0; at < sizeBytes; ) {
+      for (let at = 0; at < sizeBytes;) {
         const count = readSync(fd, chunk, 0, Math.min(chunk.length, sizeBytes - at), at);
         assert(count > 0 && count % sectorSize === 0, "the file has the size of the image");
         image.set(at, chunk.subarray(0, count));

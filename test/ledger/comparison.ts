@@ -6,7 +6,7 @@
  * Queries that leave the line of requests go on between later ones, some for long: their answers have to be those of
  * their own time, or, where they show balances of accounts, those of the moment when they end.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import {
@@ -243,15 +243,15 @@ export interface Totals {
   readonly statuses: Map<string, number>;
 }
 
-export function check(
+export async function check(
   script: fc.Arbitrary<Script>,
   seed: number,
   runs: number,
   create: (script: Script) => StoreHarness<DrivenStore>,
   onEnd: () => void = () => {},
-): Totals {
+): Promise<Totals> {
   const totals: Totals = { events: 0, overtaken: 0, kept: 0, addedAgain: 0, statuses: new Map() };
-  fc.assert(
+  await fc.assert(
     fc.property(script, (one) => {
       const comparison = new Comparison(one, create(one));
       comparison.run();

@@ -17,7 +17,7 @@ const wallClock = 1_795_000_000_000_000_000n;
 
 const runs = { barOps: 2, cutRows: 40, blockEntriesShort: 40, blockEntriesLong: 26 };
 
-test("blocks that hold several keys", () => {
+test("blocks that hold several keys", async () => {
   let last: EngineStore | null = null;
   let levels = 0;
   const create = (seed: number): StoreHarness<EngineStore> => {
@@ -25,7 +25,7 @@ test("blocks that hold several keys", () => {
     return new StoreHarness(last, undefined, seed % 4);
   };
   const world = { accounts: 10, transfers: 400, imports: 0 };
-  const totals = check(
+  const totals = await check(
     scripts(world, wallClock, 400),
     21,
     2,

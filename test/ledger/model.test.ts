@@ -27,9 +27,9 @@ function variety({ statuses }: Totals): number {
   return statuses.size;
 }
 
-test("a busy ledger of few accounts", () => {
+test("a busy ledger of few accounts", async () => {
   const world = { accounts: 10, transfers: 400, imports: 0 };
-  const totals = check(scripts(world, wallClock, 180), 11, 65, inMemory);
+  const totals = await check(scripts(world, wallClock, 180), 11, 65, inMemory);
   expect(totals.events).toBeGreaterThan(50_000);
   expect(totals.statuses.get(`${Operation.createTransfers}/${created}`)).toBeGreaterThan(8000);
   expect(variety(totals)).toBeGreaterThan(75);
@@ -37,9 +37,9 @@ test("a busy ledger of few accounts", () => {
   expect(totals.addedAgain).toBeGreaterThan(1000);
 });
 
-test("a crowded id space, as the lower words of timestamps wrap around", () => {
+test("a crowded id space, as the lower words of timestamps wrap around", async () => {
   const world = { accounts: 6, transfers: 40, imports: 0.02 };
-  const totals = check(
+  const totals = await check(
     scripts(world, (wallClock | 0xffff_ffffn) - 5_000_000n, 120),
     12,
     40,
@@ -49,9 +49,9 @@ test("a crowded id space, as the lower words of timestamps wrap around", () => {
   expect(variety(totals)).toBeGreaterThan(60);
 });
 
-test("imports, at a time when timestamps collide", () => {
+test("imports, at a time when timestamps collide", async () => {
   const world = { accounts: 12, transfers: 150, imports: 0.5 };
-  const totals = check(scripts(world, 5000n, 100), 13, 85, inMemory);
+  const totals = await check(scripts(world, 5000n, 100), 13, 85, inMemory);
   expect(totals.events).toBeGreaterThan(35_000);
   expect(variety(totals)).toBeGreaterThan(80);
 });

@@ -1,5 +1,5 @@
 /** Scans over random indexes that ask for blocks at any time: against arrays of rows. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../src/core/assert.ts";
 import { Prng } from "../../src/core/prng.ts";
@@ -78,8 +78,8 @@ function walk(scan: RowScan, store: MemoryStore): number[] {
   }
 }
 
-test("a scan finds every row that meets all conditions, in order, whatever is read when", () => {
-  fc.assert(
+test("a scan finds every row that meets all conditions, in order, whatever is read when", async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 0, max: 120 }), (seed, count) => {
       const random = new Prng(seed);
       const store = new MemoryStore(seed);

@@ -10,7 +10,7 @@ export class EmbeddedProgram extends Calls {
 
   async close(): Promise<void> {
     await this.ledger.close();
-    process.disconnect();
+    process.disconnect!();
   }
 }
 

@@ -34,7 +34,7 @@ async function cutSuperblock(trial: Trial, ledger: Ledger): Promise<void> {
   const { machine, random } = trial;
   await trial.openAndLoad(ledger, lightLoad);
   await machine.hold();
-  for (let copies = random.range(1, 4); copies > 0; ) {
+  for (let copies = random.range(1, 4); copies > 0;) {
     if ((await machine.step())?.superblockWaits) copies -= 1;
   }
   await trial.cut(() => "superblock");

@@ -74,7 +74,7 @@ describe("three replicas", () => {
     await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
     let batches = 0;
     const transfers = async (count: number): Promise<void> => {
-      for (const end = batches + count; batches < end; ) await transfer(client, batches++);
+      for (const end = batches + count; batches < end;) await transfer(client, batches++);
       expect(await debits(client), cluster.logs).toBe(BigInt(batches * batchSize));
     };
     /** Without one of the others, nothing is answered but with the one that came back last. */

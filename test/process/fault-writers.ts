@@ -88,7 +88,7 @@ export class Writers {
 
   /** Resolves with the first call that settles from now on and passes the test. */
   async next(wanted: (call: Call) => boolean): Promise<Call> {
-    for (let index = this.calls.length; ; ) {
+    for (let index = this.calls.length; ;) {
       if (this.failure !== null) throw this.failure;
       if (this.stopped) throw new Error("the writers have stopped");
       const call = this.calls[index];

@@ -102,7 +102,7 @@ async function follow(client: ExtendedClient, books: Books, isOver: () => boolea
   const keys: string[] = [];
   const past: Promise<void>[] = [];
   let [open, seller] = [0, "sellers:0"];
-  for (let after: string | undefined, last = false; !last; ) {
+  for (let after: string | undefined, last = false; !last;) {
     const wasOver = isOver();
     const page = await client.readEvents({ book: "main", after, limit: 23 });
     for (const event of page.events) {

@@ -5,7 +5,7 @@ module.exports = (path) => {
   if (!fs.existsSync(`${path}.disk`)) return;
   const kept = fs.readFileSync(`${path}.disk`);
   const entries = [];
-  for (let at = 0; at < kept.length; ) {
+  for (let at = 0; at < kept.length;) {
     const length = kept.readDoubleLE(at + 8);
     entries.push({ to: kept.readDoubleLE(at), bytes: kept.subarray(at + 16, at + 16 + length) });
     at += 16 + length;

@@ -75,7 +75,7 @@ async function startOnReservedPort(): ReturnType<typeof startFresh> {
 let sent = 0;
 /** Transfers of one unit each from account 1 to account 2, every one an op of its own. */
 async function transfer(count: number): Promise<void> {
-  for (let end = sent + count; sent < end; ) {
+  for (let end = sent + count; sent < end;) {
     const results = await client!.createTransfers([makeTransfer(BigInt(++sent), 1n, 2n, 1n)]);
     expect(results.length).toBe(1);
   }

@@ -33,7 +33,7 @@ test("with few files a command works, or says what to raise", () => {
 
 test("a server with little address space does not begin", () => {
   const args = ["start", "--addresses=0", "--development", freshDataFile()];
-  // With more arenas of 64 MiB, Node.js 24 itself may not fit.
+  // With more arenas of 64 MiB, Node.js itself may not fit.
   const { status, stdout, stderr } = limited(
     "export MALLOC_ARENA_MAX=1; ulimit -v 1200000",
     ...args,

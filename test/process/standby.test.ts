@@ -32,7 +32,7 @@ test("a standby holds what the replicas hold, also after a time away and a view 
   await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
   let sent = 0;
   const transfer = async (count: number): Promise<void> => {
-    for (let end = sent + count; sent < end; ) {
+    for (let end = sent + count; sent < end;) {
       const results = await client.createTransfers([makeTransfer(BigInt(++sent), 1n, 2n, 1n)]);
       expect(results.length).toBe(1);
     }

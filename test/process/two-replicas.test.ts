@@ -15,7 +15,7 @@ test("either one is rebuilt, also when the other restarts meanwhile", async () =
   await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
   let sent = 0;
   const transfer = async (count: number): Promise<void> => {
-    for (let end = sent + count; sent < end; ) {
+    for (let end = sent + count; sent < end;) {
       await client.createTransfers([makeTransfer(BigInt(++sent), 1n, 2n, 1n)]);
     }
   };

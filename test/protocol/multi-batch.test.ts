@@ -1,6 +1,6 @@
 // @module-tag quick
 /** The multi-batch codec against a model written from docs/protocol/operations.md §2 alone. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   multiBatchCheck,
@@ -56,8 +56,8 @@ const elementSizes = fc.constantFrom(2, 8, 16, 64, 128, 384);
 const countLists = fc.array(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 80 });
 
 describe("round trip", () => {
-  test("bodies are those of the model, at any offset", () => {
-    fc.assert(
+  test("bodies are those of the model, at any offset", async () => {
+    await fc.assert(
       fc.property(elementSizes, countLists, fc.nat(9), (elementSize, counts, at) => {
         const wanted = modelEncode(elementSize, counts);
         const elements = counts.reduce((sum, count) => sum + count, 0);
@@ -98,8 +98,8 @@ describe("round trip", () => {
 });
 
 describe("untrusted bodies", () => {
-  test("a changed byte is judged as by the model", () => {
-    fc.assert(
+  test("a changed byte is judged as by the model", async () => {
+    await fc.assert(
       fc.property(
         elementSizes,
         countLists,
@@ -117,8 +117,8 @@ describe("untrusted bodies", () => {
     );
   });
 
-  test("a changed length is judged as by the model", () => {
-    fc.assert(
+  test("a changed length is judged as by the model", async () => {
+    await fc.assert(
       fc.property(
         elementSizes,
         countLists,
@@ -134,9 +134,9 @@ describe("untrusted bodies", () => {
     );
   });
 
-  test("noise is judged as by the model", () => {
+  test("noise is judged as by the model", async () => {
     const noise = fc.array(fc.constantFrom(0, 1, 2, 3, 0xff), { maxLength: 64 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(2, 8, 16), noise, (elementSize, body) => {
         expect(check(elementSize, body)).toEqual(modelDecode(elementSize, body));
       }),

@@ -137,7 +137,7 @@ async function endWithCheckpoint(path: string, level: number): Promise<void> {
   }
   const { checkpointInterval } = developmentPreset;
   const checkpointOp = Math.ceil((await refuse(1)) / checkpointInterval + 1) * checkpointInterval;
-  for (let op = 0; op < checkpointOp; ) op = await refuse(1);
+  for (let op = 0; op < checkpointOp;) op = await refuse(1);
   for (let batch = 0; batch < 17; batch += 1) await refuse(8189);
   session.close();
   await server.stop();

@@ -526,7 +526,7 @@ export class Level8Requests extends Level7Requests {
   private *widestSums(): Steps {
     const shared = { "costs:up": onDebit, "costs:down": onDebit };
     yield* this.define("ok", { ...laterChart, shared: counting(shared) });
-    for (let isComplete = false; !isComplete; ) isComplete = yield* this.count(256);
+    for (let isComplete = false; !isComplete;) isComplete = yield* this.count(256);
     yield* this.define("ok", { ...laterChart, shared });
     for (let at = 0; at < 72; at += 1) {
       const huge = line(`costs:up:${at % 9}`, `costs:down:${at % 9}`, amountMax, eth);

@@ -86,7 +86,7 @@ export function prepareOf(
 /** Splits what a run answers to a prepare. */
 export function repliesIn(answer: Uint8Array): Reply[] {
   const replies: Reply[] = [];
-  for (let rest = Buffer.from(answer); rest.length > 0; ) {
+  for (let rest = Buffer.from(answer); rest.length > 0;) {
     const size = rest.readUInt32LE(96);
     replies.push({
       client: rest.readBigUInt64LE(192) + (rest.readBigUInt64LE(200) << 64n),

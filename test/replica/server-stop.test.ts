@@ -198,7 +198,7 @@ function leaveAndStop(server: Server, turns: number): void {
 describe.each(["portable", "auto"] as const)("on the %s backend", (backend) => {
   test("a server that is stopped at any operation ends without an error", sweep, async () => {
     let at = 1;
-    for (let listened = 0; listened < sized(3, 8); ) {
+    for (let listened = 0; listened < sized(3, 8);) {
       at += listened === 0 ? sized(21, 7) : 1;
       const life = await live(backend, (server, started) => {
         if (started >= at) server.stop();
@@ -225,7 +225,7 @@ describe.each(["portable", "auto"] as const)("on the %s backend", (backend) => {
     }
     // While it serves: a prepare, and its header.
     watch.failingWrite = 0;
-    for (watch.failingWriteServing = 1; watch.failingWriteServing <= 2; ) {
+    for (watch.failingWriteServing = 1; watch.failingWriteServing <= 2;) {
       expect(await start()).toBe(true);
       watch.failingWriteServing += 1;
     }

@@ -72,7 +72,7 @@ async function work(client: ExtendedClient): Promise<UndoModel> {
     () => "holds do not expire",
   );
   // The expiries of a pulse have consecutive timestamps, up to its own.
-  for (let from = 0n; ; ) {
+  for (let from = 0n; ;) {
     const events = await client.getChangeEvents({
       timestamp_min: from,
       timestamp_max: 0n,

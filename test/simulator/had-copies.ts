@@ -53,7 +53,7 @@ export class HadCopies {
   }
 
   onSubmitted(place: Place, fileAt: number, words: Uint32Array, at: number, count: number): void {
-    for (let offset = 0; offset < 4 * count && this.beginsPlace(fileAt + offset); ) {
+    for (let offset = 0; offset < 4 * count && this.beginsPlace(fileAt + offset);) {
       const content = this.contentOf(fileAt + offset, words, at + offset / 4);
       if (content !== null) this.fileOf(place).submitted.set(fileAt + offset, content);
       offset += this.atlas.sizeOf(this.atlas.areaAt(fileAt).zone);

@@ -44,7 +44,7 @@ export class Pipe<End> {
   accept(source: Uint8Array, at: number, length: number): number {
     const room = this.ring.length - (this.accepted - this.read);
     const count = Math.min(room, length);
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const place = this.accepted % this.ring.length;
       const step = Math.min(count - done, this.ring.length - place);
       this.ring.set(source.subarray(at + done, at + done + step), place);
@@ -56,7 +56,7 @@ export class Pipe<End> {
 
   take(target: Uint8Array, at: number, length: number): number {
     const count = Math.min(this.arrived - this.read, length);
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const place = this.read % this.ring.length;
       const step = Math.min(count - done, this.ring.length - place);
       target.set(this.ring.subarray(place, place + step), at + done);

@@ -38,7 +38,7 @@ export class SectorPool {
 
   /** Stores `count` sectors from words[at …] and appends them to `sectors`. */
   storeAll(words: Uint32Array, at: number, count: number, sectors: number[]): void {
-    for (let index = 0; index < count; ) {
+    for (let index = 0; index < count;) {
       const from = at + index * sectorWords;
       // Blocks are mostly padding, and one comparison of many sectors costs little more than that of one.
       const runMax = Math.min(count - index, zeroRunMax);
@@ -64,7 +64,7 @@ export class SectorPool {
 
   /** True when words[at …] are the content of these sectors. */
   equalsAll(sectors: readonly number[], words: Uint32Array, at: number): boolean {
-    for (let index = 0; index < sectors.length; ) {
+    for (let index = 0; index < sectors.length;) {
       const from = at + index * sectorWords;
       const runMax = Math.min(sectors.length - index, zeroRunMax);
       let run = 0;

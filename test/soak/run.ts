@@ -45,7 +45,7 @@ export class Run {
       );
     }
     process.on("uncaughtException", (error) => this.watch.fail(new Error(error.stack)));
-    // From Node.js 22 on, this shortens every start.
+    // This shortens every start.
     process.env["NODE_COMPILE_CACHE"] ??= temporaryFolder();
     try {
       await soak.perform();

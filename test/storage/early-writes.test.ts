@@ -1,5 +1,5 @@
 /** Changed pages beyond the budget are written before the checkpoint, at the same addresses on every replica. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import { pageSize } from "../../src/core/limits.ts";
@@ -40,10 +40,10 @@ function changedPages({ engine }: World): number {
   return engine.accounts.changedPages + engine.pendingStatus.changedPages;
 }
 
-test("replicas agree, whatever their caches, timing and restarts", sweep, () => {
+test("replicas agree, whatever their caches, timing and restarts", sweep, async () => {
   let early = 0;
   let moved = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1_000_000 }), (seed) => {
       const random = new Prng(seed);
       const raise = random.range(7, 14);

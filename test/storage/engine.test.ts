@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { blockSize } from "../../src/core/limits.ts";
 import type { LedgerStore } from "../../src/ledger/store.ts";
@@ -36,34 +36,38 @@ test("the engine is a ledger store", () => {
 });
 
 describe("against a model of plain arrays", () => {
-  test("a restart finds the durable checkpoint, and replays to the same blocks", sweep, () => {
-    let copies = 0;
-    fc.assert(
-      fc.property(
-        fc.integer({ min: 1, max: 1_000_000 }),
-        fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 6 }),
-        (seed, runs) => {
-          const world = new World(load(seed), machine(seed));
-          for (const ops of runs) {
-            for (let left = ops; left > 0; left -= 1) world.step();
-            world.crash();
-          }
-          world.finishCheckpoint();
-          world.checkAll();
-          expect(world.damaged).toEqual([]);
-          expect(world.fatal).toEqual([]);
+  test(
+    "a restart finds the durable checkpoint, and replays to the same blocks",
+    sweep,
+    async () => {
+      let copies = 0;
+      await fc.assert(
+        fc.property(
+          fc.integer({ min: 1, max: 1_000_000 }),
+          fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 6 }),
+          (seed, runs) => {
+            const world = new World(load(seed), machine(seed));
+            for (const ops of runs) {
+              for (let left = ops; left > 0; left -= 1) world.step();
+              world.crash();
+            }
+            world.finishCheckpoint();
+            world.checkAll();
+            expect(world.damaged).toEqual([]);
+            expect(world.fatal).toEqual([]);
 
-          const twin = expectTwinAgrees(world);
-          const report = twin.integrity();
-          expect(report.problems).toEqual([]);
-          expect(report.damaged).toEqual([]);
-          copies += twin.engine.summary().pageCopiesMax;
-        },
-      ),
-      { numRuns: sized(2, 12) },
-    );
-    expect(copies, "pages were touched while frozen").toBeGreaterThan(0);
-  });
+            const twin = expectTwinAgrees(world);
+            const report = twin.integrity();
+            expect(report.problems).toEqual([]);
+            expect(report.damaged).toEqual([]);
+            copies += twin.engine.summary().pageCopiesMax;
+          },
+        ),
+        { numRuns: sized(2, 12) },
+      );
+      expect(copies, "pages were touched while frozen").toBeGreaterThan(0);
+    },
+  );
 
   test("power fails at every single completion", sweep, () => {
     const little: Load = {

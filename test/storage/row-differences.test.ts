@@ -105,7 +105,7 @@ function write(
     world.reopen();
   };
   world.engine.configure(settingsOf(levelOfBooks));
-  for (let row = 0; row < rows.length / 32; ) {
+  for (let row = 0; row < rows.length / 32;) {
     // The op that raises the level adds no rows.
     const raises = row === left[0]?.[0];
     if (raises && seed % 2 === 0) restart();

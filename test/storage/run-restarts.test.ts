@@ -1,5 +1,5 @@
 /** Sorted runs through restarts: with constants so small that every op cuts, writes or merges. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RefCursor, Visit } from "../../src/storage/checkpoint/ref-cursor.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
@@ -73,8 +73,8 @@ function compareWithTwin(world: World): void {
   expect(twin.integrity()).toMatchObject({ damaged: [], problems: [] });
 }
 
-test("a restart goes on with cuts and merges where the checkpoint was", sweep, () => {
-  fc.assert(
+test("a restart goes on with cuts and merges where the checkpoint was", sweep, async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 1_000_000 }),
       fc.array(fc.integer({ min: 4, max: 16 }), { minLength: 3, maxLength: 6 }),

@@ -125,7 +125,7 @@ describe.each(implementations)("%s", (_, kernels) => {
       const expected = after.slice(0, walk < 6 ? undefined : 700).map(({ row }) => row);
       cursor.open(index, Uint32Array.from(entries[start]!.key), 0, entries[start]!.row, step);
       const found: number[] = [];
-      for (let count = 1; count !== 0 && found.length < expected.length; ) {
+      for (let count = 1; count !== 0 && found.length < expected.length;) {
         count = cursor.take(rows, keys, Math.min(500, expected.length - found.length));
         if (count === unread) layout.wait((onDone) => cursor.read(onDone));
         else found.push(...rows.subarray(0, count));

@@ -11,7 +11,7 @@ export class SectorImage {
 
   /** @param bytes - The caller must not change them afterwards. */
   write(at: number, bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const sector = Math.floor((at + done) / sectorSize);
       const from = (at + done) % sectorSize;
       const some = bytes.subarray(done, done + sectorSize - from);
@@ -39,7 +39,7 @@ export class SectorImage {
 
   /** Fills `target` with what stands from `at` on. */
   read(at: number, target: Uint8Array): Uint8Array {
-    for (let done = 0; done < target.length; ) {
+    for (let done = 0; done < target.length;) {
       const from = (at + done) % sectorSize;
       const sector = this.sector(Math.floor((at + done) / sectorSize));
       const some = sector.subarray(from, from + target.length - done);

@@ -1,13 +1,14 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
-test("a property without a seed is tried with the same cases every time", () => {
-  const [first, second] = [0, 1].map(() => {
+test("a property without a seed is tried with the same cases every time", async () => {
+  const tried = async () => {
     const cases: number[] = [];
-    fc.assert(fc.property(fc.integer(), (value) => void cases.push(value)));
+    await fc.assert(fc.property(fc.integer(), (value) => void cases.push(value)));
     return cases;
-  });
-  expect(first!.length).toBeGreaterThan(50);
+  };
+  const [first, second] = [await tried(), await tried()];
+  expect(first.length).toBeGreaterThan(50);
   expect(second).toEqual(first);
 });

@@ -3,15 +3,7 @@
  * on the files that it reads. Each test has a small repository, and lines of shell as its stages.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -114,24 +106,6 @@ test("a change to any file outside the manual, or to a setting, voids every resu
     expect(run(), path).toBe("abc 0");
   }
   expect(run("true", { settings: { PACIOLI_OUTAGES: "1" } })).toBe("abc 0");
-});
-
-test("a stage with a Node.js of its own runs on that, and counts only for its version", () => {
-  const node = join(folder, "build", "bin", "node");
-  const install = (version: string): void => {
-    write("build/bin/node", `#!/bin/sh\necho ${version}\n`);
-    chmodSync(node, 0o755);
-  };
-  const others = { a: { command: [process.execPath], node }, c: { ...shell("node"), node } };
-  install("v98");
-  expect(run("true", { others })).toBe("abc 0");
-  expect(output.match(/^v98$/gm)).toHaveLength(2);
-  expect(JSON.parse(read("build/record"))).toMatchObject({
-    a: { node: "v98" },
-    b: { node: process.version },
-  });
-  install("v99");
-  expect(run("true", { others })).toBe("ac 0");
 });
 
 test("a change to the manual voids only its readers, and the report names each result's commit", () => {

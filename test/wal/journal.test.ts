@@ -1,6 +1,6 @@
 // @module-tag quick
 /** The running journal: order of writes, limits, reads and failures. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { headerSize, sectorSize } from "../../src/core/limits.ts";
 import { headerIntact, isReserved } from "../../src/wal/headers.ts";
@@ -249,12 +249,12 @@ describe("writes", () => {
 });
 
 describe("reads", () => {
-  test("what was written comes back, whatever its size (property)", () => {
+  test("what was written comes back, whatever its size (property)", async () => {
     const io = image.clone(1);
     const journal = open(io);
     const chain = new Chain(journal);
     let op = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(fc.integer({ min: 0, max: 9000 }), fc.constant(1024 * 1024 - headerSize)),
         (bodySize) => {

@@ -320,7 +320,7 @@ export class MemoryFileIo extends SubmittedFileIo {
   /** Direct access for tests. */
   peek(at: number, length: number): Uint8Array {
     const bytes = new Uint8Array(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const from = (at + done) % sectorSize;
       const count = Math.min(length - done, sectorSize - from);
       const sector = this.sector(Math.floor((at + done) / sectorSize));
@@ -331,7 +331,7 @@ export class MemoryFileIo extends SubmittedFileIo {
   }
 
   poke(at: number, source: Uint8Array): void {
-    for (let done = 0; done < source.length; ) {
+    for (let done = 0; done < source.length;) {
       const number = Math.floor((at + done) / sectorSize);
       const from = (at + done) % sectorSize;
       const count = Math.min(source.length - done, sectorSize - from);

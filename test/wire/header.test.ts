@@ -1,5 +1,5 @@
 /** Header layouts against the protocol's tables, builders against an independent reader. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Layout } from "../../src/core/layout.ts";
 import { Operation } from "../../src/protocol/operations.ts";
@@ -133,10 +133,10 @@ const layouts: [string, Layout<string>, number][] = [
 
 test.each(layouts)(
   "%s: what is written to its fields is all there is, and is read back",
-  (...row) => {
+  async (...row) => {
     const [, layout, base] = row;
     const total = layout.size;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: total, maxLength: total }), (content) => {
         const source = frameOf(base + total);
         source.bytes.set(content, base);
@@ -211,7 +211,7 @@ const frameRanges: [number, number][] = [
 ];
 
 describe("builders", () => {
-  test("request", () => {
+  test("request", async () => {
     const operation = fc.integer({ min: 128, max: 255 });
     const parts = fc.tuple(
       anyU128,
@@ -225,7 +225,7 @@ describe("builders", () => {
       u32,
       body,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (values) => {
         const [cluster, client, parent, view, release, session, request, op, latency, content] =
           values;
@@ -259,7 +259,7 @@ describe("builders", () => {
     );
   });
 
-  test("reply", () => {
+  test("reply", async () => {
     const operation = fc.integer({ min: 3, max: 255 });
     const parts = fc.tuple(
       anyU128,
@@ -275,7 +275,7 @@ describe("builders", () => {
       operation,
       body,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (values) => {
         const [
           cluster,
@@ -354,9 +354,9 @@ describe("builders", () => {
     expect(new Set([base, ...others]).size).toBe(5);
   });
 
-  test("ping_client and the pong that answers it", () => {
+  test("ping_client and the pong that answers it", async () => {
     const parts = fc.tuple(anyU128, id, u32NotZero, fc.nat(), u32, u32, u32, u8);
-    fc.assert(
+    await fc.assert(
       fc.property(parts, ([cluster, client, release, session, low, high, view, replica]) => {
         const ping = dirty(new Uint8Array(0));
         writePingClient(
@@ -400,9 +400,9 @@ describe("builders", () => {
     );
   });
 
-  test("eviction, at an offset", () => {
+  test("eviction, at an offset", async () => {
     const parts = fc.tuple(anyU128, id, u32NotZero, u32, u8, fc.integer({ min: 1, max: 8 }));
-    fc.assert(
+    await fc.assert(
       fc.property(parts, ([cluster, client, release, view, replica, reason]) => {
         const target = frameOf(64 + 256 + 16);
         target.bytes.fill(0xee);

@@ -70,7 +70,7 @@ export async function countOlderAccounts(
 ): Promise<void> {
   const { countedAccounts } = bookLimits;
   const rows = countRows(countedAccounts);
-  for (let isComplete = false; !isComplete; ) {
+  for (let isComplete = false; !isComplete;) {
     const result = await channel.write({
       operation: Operation.changeBook,
       kind: ItemKind.count,

@@ -86,7 +86,7 @@ export async function* endedSince(
       for (const [pair, each] of left) each.units = to(each.units, given.get(pair)?.units ?? 0n);
     };
     const { followers } = (await findEntry(channel, hold.key, knownAt))!;
-    for (let keys = followers.slice(hold.followers.length); keys.length > 0; ) {
+    for (let keys = followers.slice(hold.followers.length); keys.length > 0;) {
       const entries = await Promise.all(keys.map((key) => findEntry(channel, key, knownAt)));
       keys = [];
       for (const { hold: renewed, action, date, lines, followers } of entries as Entry[]) {

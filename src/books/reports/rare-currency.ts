@@ -78,7 +78,7 @@ export async function mergePostings(
   };
   const seen = new Set<string>();
   let found: Awaited<ReturnType<typeof lookUp>>[] = [];
-  for (let asked = lists; asked.length > 0; ) {
+  for (let asked = lists; asked.length > 0;) {
     const keys = (await Promise.all(asked.map(nextKeys))).flat();
     const fresh = keys.filter((key) => !seen.has(key) && seen.add(key));
     found = [...found, ...(await Promise.all(fresh.map(lookUp)))].sort(order).slice(0, limit);

@@ -78,7 +78,7 @@ export async function streamReport(
     const page: Row[] = [];
     let seen = 0;
     let shown = 0;
-    for (let current = tally; ; ) {
+    for (let current = tally; ;) {
       for (const row of current.window.rows()) {
         seen += 1;
         if (seen % turnRows === 0) await setImmediate();

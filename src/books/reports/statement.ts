@@ -240,7 +240,7 @@ async function netBefore(channel: ReadChannel, query: Query, position: Position)
   await forEachAccount(channel, exact, (_name, _type, words, at) => {
     net = netAt(words, at + accountTotals.through);
   });
-  for (let page = { next: position, more: true }; page.more; ) {
+  for (let page = { next: position, more: true }; page.more;) {
     const rows = await channel.read({ ...day, ...page.next, limit: 1000 });
     for (const posting of itemsOf(rows, readPosting)) net -= posting.net;
     page = rows;

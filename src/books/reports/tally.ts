@@ -214,7 +214,7 @@ export class Tally {
     const firstTagOf = ({ tags }: Entry): string | undefined =>
       excluded[pairs.findIndex(([name, value]) => tags?.[name] === value)];
     const query = { kind: ItemKind.listEntries, through: dayMax, text, tags: [tag], limit: 1000 };
-    for (let position = {}, more = true; more; ) {
+    for (let position = {}, more = true; more;) {
       const page = await this.snapshot.read({ ...query, ...position });
       let entries = this.entriesIn(page).filter((entry) => firstTagOf(entry) === tag);
       while (entries.length > 0) {

@@ -328,7 +328,7 @@ export class Lane implements Source {
 
 function byWaiter(waiters: readonly Waiter[], results: readonly Result[]): Result[] {
   const grouped: Result[] = [];
-  for (let at = 0; at < results.length; ) {
+  for (let at = 0; at < results.length;) {
     const { parts } = waiters[grouped.length]!.item;
     const end = at + (parts?.length ?? 1);
     checkReply(end <= results.length);

@@ -64,7 +64,7 @@ export async function* followPages(
   queryOf(options, 1);
   const { signal } = options;
   let { after } = options;
-  for (let pauseMs = pauseMsMin; !signal?.aborted; ) {
+  for (let pauseMs = pauseMsMin; !signal?.aborted;) {
     const page = await read({ ...options, after }).catch((error: unknown) => {
       if (!signal?.aborted) throw error;
     });

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { plainBuffer } from "../../../test/support/plain-buffer.ts";
 import { type Message, MessagePool } from "../../bus/message-pool.ts";
@@ -44,8 +44,8 @@ function fields(op: number, timestampLow: number) {
   };
 }
 
-test("requests that waited come out of one prepare in order, with timestamps of their own", () => {
-  fc.assert(
+test("requests that waited come out of one prepare in order, with timestamps of their own", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 0, max: 400 }), { minLength: 1, maxLength: groupRequestsMax }),
       (sizes) => {

@@ -75,7 +75,7 @@ export class WindowReplies {
   /** Takes what `of` has returned, from a checkpoint. Returns false if it is anything else. */
   restore(slot: number, replies: Uint32Array): boolean {
     this.clear(slot);
-    for (let rest = replies; rest.length > 0; ) {
+    for (let rest = replies; rest.length > 0;) {
       const words = (rest[frame.word.size] ?? 0) / 4;
       if (!Number.isInteger(words) || words < headerWords || words > rest.length) return false;
       if (!this.fits(slot, 0, 4 * words)) return false;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
 import type { Time } from "../../io/io.ts";
@@ -340,7 +340,7 @@ describe("samples", () => {
   });
 });
 
-test("cluster time is near the true one, and a wrong clock moves it nowhere", () => {
+test("cluster time is near the true one, and a wrong clock moves it nowhere", async () => {
   const cluster = fc.record({
     replicaCount: fc.integer({ min: 2, max: 6 }),
     /** Of honest clocks. */
@@ -380,7 +380,7 @@ test("cluster time is near the true one, and a wrong clock moves it nowhere", ()
       expect(offset).toBeLessThanOrEqual(upper);
     }
   });
-  fc.assert(property, { numRuns: 300, seed: 3 });
+  await fc.assert(property, { numRuns: 300, seed: 3 });
 });
 
 test("the same world runs the same way", () => {

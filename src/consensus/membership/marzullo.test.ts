@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Agreement } from "./marzullo.ts";
 
@@ -112,14 +112,14 @@ const interval = fc
   .tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 20 }))
   .map(([a, b]): Interval => [Math.min(a, b), Math.max(a, b)]);
 
-test("as counting every point finds it", () => {
+test("as counting every point finds it", async () => {
   const property = fc.property(fc.array(interval, { minLength: 1, maxLength: 6 }), (intervals) => {
     expect(agree(intervals)).toEqual(slowly(intervals));
   });
-  fc.assert(property, { numRuns: 5000, seed: 1 });
+  await fc.assert(property, { numRuns: 5000, seed: 1 });
 });
 
-test("the order of the sources decides nothing", () => {
+test("the order of the sources decides nothing", async () => {
   const shuffled = fc
     .array(interval, { minLength: 1, maxLength: 6 })
     .chain((intervals) =>
@@ -131,5 +131,5 @@ test("the order of the sources decides nothing", () => {
   const property = fc.property(shuffled, ([intervals, other]) => {
     expect(agree(other)).toEqual(agree(intervals));
   });
-  fc.assert(property, { numRuns: 2000, seed: 2 });
+  await fc.assert(property, { numRuns: 2000, seed: 2 });
 });

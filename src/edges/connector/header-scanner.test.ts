@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { headerSize } from "../../core/limits.ts";
 import { frame } from "../../wire/header.ts";
@@ -20,8 +20,8 @@ const chunkSizes = fc.array(
   },
 );
 
-test("however a stream is cut, each header is judged once, and no byte of a refused or omitted message passes", () => {
-  fc.assert(
+test("however a stream is cut, each header is judged once, and no byte of a refused or omitted message passes", async () => {
+  await fc.assert(
     fc.property(
       bodySizes,
       chunkSizes,

@@ -93,7 +93,7 @@ export class Tunnel {
     private readonly owner: TunnelOwner,
   ) {
     this.watch = new LinkWatch(owner.patience);
-    local.on("data", (chunk) => this.fromProgram(chunk));
+    local.on("data", (chunk: Buffer) => this.fromProgram(chunk));
     local.on("drain", () => this.remote?.resume());
     // A program may end at any time. That is not a failure of the connector, and "close" follows.
     local.on("error", () => {});

@@ -10,9 +10,6 @@ import https from "node:https";
 import { UserError } from "../../core/user-error.ts";
 import { type ClearTextBan, type Dial, dialLocally, staysHere } from "./route.ts";
 
-/** The option is new in Node.js 22.21 and 24.5. */
-type AgentOptions = http.AgentOptions & { readonly proxyEnv?: NodeJS.ProcessEnv | undefined };
-
 /** An idle connection is dropped before most receivers do that. */
 const idleMs = 4000;
 
@@ -22,12 +19,12 @@ const meansLoopback = (url: URL): boolean => url.hostname === "localhost" || sta
 
 /** The global agent has the variables only if `NODE_USE_ENV_PROXY` or `--use-env-proxy` asks for that. */
 export function proxyFor(url: URL): URL | undefined {
-  const { proxyEnv = {} }: AgentOptions = Reflect.get(http.globalAgent, "options");
+  const { proxyEnv = {} }: http.AgentOptions = Reflect.get(http.globalAgent, "options");
   const name = url.protocol === "https:" ? "https_proxy" : "http_proxy";
   const proxy = proxyEnv[name] || proxyEnv[name.toUpperCase()];
   if (!proxy) return undefined;
   // Node.js does not export its reading of NO_PROXY, but a request for a proxy has a whole URL as its path.
-  const options: AgentOptions = { proxyEnv: { ...proxyEnv, http_proxy: proxy } };
+  const options: http.AgentOptions = { proxyEnv: { ...proxyEnv, http_proxy: proxy } };
   const agent = Object.assign(new http.Agent(options), { createConnection() {} });
   const port = url.port || (url.protocol === "https:" ? 443 : 80);
   const neverSent = http.request({ host: hostOf(url), port, agent });
@@ -70,6 +67,6 @@ export async function agentFor(
   }
   const proxyEnv = { http_proxy: proxy.href, https_proxy: proxy.href };
   // Node.js has one limit for an idle connection and for the opening of a tunnel.
-  const options: AgentOptions = { proxyEnv, keepAlive: true, timeout: timeoutMs };
+  const options: http.AgentOptions = { proxyEnv, keepAlive: true, timeout: timeoutMs };
   return new Agent(options);
 }

@@ -138,7 +138,7 @@ export function webhookSink(
           return store.cursor;
         },
         async write({ events, cursor }, onDelivered) {
-          for (let at = 0; at < events.length; ) {
+          for (let at = 0; at < events.length;) {
             const first = events[at]!;
             if (skip.has(first.id)) {
               pass(first);

@@ -199,7 +199,7 @@ export class Admission {
 
   /** Whether so many more bytes fit, if need be in place of slow readers. Their room returns a moment later. */
   makeRoom(bytes: number, bytesMax: number): boolean {
-    for (let lacking = this.workBytes + bytes - bytesMax; lacking > 0; ) {
+    for (let lacking = this.workBytes + bytes - bytesMax; lacking > 0;) {
       const dropped = dropSlowest(this.visits);
       if (dropped === undefined) return false;
       lacking -= dropped.weight;

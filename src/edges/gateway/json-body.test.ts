@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseBody } from "./json-body.ts";
 import type { Problem } from "./problem.ts";
@@ -13,8 +13,8 @@ function statusOf(body: string | Buffer): number {
   }
 }
 
-test("whatever JSON.stringify writes is read as JSON.parse reads it", () => {
-  fc.assert(
+test("whatever JSON.stringify writes is read as JSON.parse reads it", async () => {
+  await fc.assert(
     fc.property(fc.json({ stringUnit: fc.constantFrom(...'"\\:[{1e\né💶') }), (text) => {
       expect(JSON.stringify(parseBody(Buffer.from(text)))).toBe(text);
     }),

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { csvCell, csvText, oneLine } from "./text-forms.ts";
 
@@ -28,7 +28,7 @@ test("a cell depends neither on the row above it nor on a figure with the same t
   const text = fc.constantFrom("", "a", "-1", "=1", "a;=1", "a,b", " a", "\u{e0001}=1");
   const sheet = { columns: ["a", "b", "c"], figures: ["b"], rowsOf: (rows: string[][]) => rows };
   const items = fc.array(fc.array(fc.tuple(text, fc.constantFrom("", "-1"), text)));
-  const property = fc.asyncProperty(items, async (all) => {
+  const property = fc.property(items, async (all) => {
     let csv = "";
     for await (const piece of csvText(sheet, all)) csv += piece;
     const lines = all.flat().map(([a, b, c]) => `${guarded(a)},${b},${guarded(c)}\n`);

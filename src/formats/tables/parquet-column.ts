@@ -258,7 +258,7 @@ function readRuns(reader: Reader, width: number, count: number): Uint32Array {
   const numbers = new Uint32Array(count);
   const range = 2 ** width;
   const { view } = reader;
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const head = readVarInt(reader);
     let [bits, bitCount] = [0, 0];
     const next = (): number => {

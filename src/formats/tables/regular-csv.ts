@@ -16,7 +16,7 @@ const openCharactersMax = 8192;
 
 function cellsOf(text: string, delimiter: string): string[] | "open" | "irregular" {
   const cells: string[] = [];
-  for (let at = 0; at <= text.length; ) {
+  for (let at = 0; at <= text.length;) {
     const first = at < text.length ? text.charCodeAt(at) : 0;
     if (first !== quote) {
       const found = text.indexOf(delimiter, at);

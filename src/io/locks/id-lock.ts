@@ -20,8 +20,8 @@ const socketNameBytes = 108;
 type NameOf = (id: string) => string;
 
 /**
- * No name suits all runtimes on Linux, so a holder takes both. Node.js 20 pads a short name with zeros, which makes it
- * another name, and Bun refuses a name of the full length.
+ * No name suits all runtimes on Linux, so a holder takes both. The last release may run on Node.js 20, which pads
+ * a short name with zeros, and Bun refuses a name of the full length.
  */
 const names: Partial<Record<NodeJS.Platform, readonly NameOf[]>> = {
   linux: [

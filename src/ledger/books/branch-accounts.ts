@@ -57,7 +57,7 @@ export class BranchAccounts {
     const { cursor, rows } = this;
     const { loaded, accounts, disk } = this.parts;
     let count = 0;
-    for (let next = from; count < countMax; ) {
+    for (let next = from; count < countMax;) {
       const row = cursor.seek(next);
       if (row === unread) {
         if (!cursor.read(disk.onRead)) yield;

@@ -113,7 +113,7 @@ export class DayTree {
     const { words } = this.node;
     this.bits = 0;
     this.own.fill(0);
-    for (let row = root, top = dayBits; row !== none; ) {
+    for (let row = root, top = dayBits; row !== none;) {
       if (row !== this.carried) {
         // What follows a node is not cached with it, so its length comes first.
         yield* disk.fetchRun(table, row, 1, words);

@@ -97,7 +97,7 @@ export class Directory {
   *load(index: RecordIndex, loaded: LoadedRecords): Work {
     for (let first = 1; this.count === first - 1; first += chunkRecords) {
       const charts = rowsOf(yield* index.endsOfChains(Chain.charts, first, chunkRecords));
-      for (let rows = charts; rows.length > 0; ) {
+      for (let rows = charts; rows.length > 0;) {
         const count = yield* loaded.loadAll(rows, rows.length);
         for (let item = 0; item < count; item += 1)
           this.adopt(loaded.memory, rows[item]!, loaded.at[item]!);

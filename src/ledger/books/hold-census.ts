@@ -55,7 +55,7 @@ export class HoldCensus {
 
   private countBefore(position: number): number {
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.positions[middle]! < position) low = middle + 1;
       else high = middle;

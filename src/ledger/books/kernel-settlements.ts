@@ -40,7 +40,7 @@ export class KernelSettlements {
   *plan(items: number, account: number): Work<number> {
     const { state, itemKey, keyRows, holdItems } = this.memory;
     let next = account;
-    for (let item = 0; item < items; ) {
+    for (let item = 0; item < items;) {
       let count = 0;
       for (; item < items && count < chunkRecords; item += 1) {
         if (state[item] !== ItemState.awaitsHold) continue;

@@ -41,7 +41,7 @@ export class LatePaths {
     // Each step leads to a subtree for a lower bit of the day.
     while (this.count > 0) {
       let kept = 0;
-      for (let first = 0; first < this.count; ) {
+      for (let first = 0; first < this.count;) {
         const count = Math.min(chunkRecords, this.count - first);
         const nodes = yield* loaded.loadAll(rows.subarray(first), count);
         for (let node = 0; node < nodes; node += 1, first += 1) {

@@ -44,7 +44,7 @@ export class LoneTerms {
     key[1] = keyHigh(term);
     cursor.open(disk.books.terms, key, 0, true, 0);
     let records = 0;
-    for (let next = 0; records < 2; ) {
+    for (let next = 0; records < 2;) {
       const row = cursor.seek(next);
       if (row === noRow) break;
       if (row === unread) {

@@ -76,7 +76,7 @@ export class NameGaps {
 
   private countEndedBy(row: number): number {
     let low = 0;
-    for (let high = this.gaps.length; low < high; ) {
+    for (let high = this.gaps.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.gaps[middle]!.end <= row) low = middle + 1;
       else high = middle;

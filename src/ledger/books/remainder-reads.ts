@@ -58,7 +58,7 @@ export class RemainderReads {
     if ((words[recordAt + recordHeadWords]! & EntryFlag.hold) !== 0) return;
     if (!(yield* this.load(row))) return;
     const outcome = remainder.word(remainderHead.outcome);
-    for (let at = followersAt; at < reply.at; ) {
+    for (let at = followersAt; at < reply.at;) {
       const next = at + 1 + textWords(words, at + 1);
       const ends = next === reply.at && outcome === Outcome.reversed;
       words[at] = ends ? Outcome.reversed : Outcome.partlyReversed;
@@ -104,7 +104,7 @@ export class RemainderReads {
     const end = yield* index.endOfChain(Chain.remainders, owner);
     this.isNewest = end.row < cells;
     let row = this.isNewest ? end.row : none;
-    for (let known = 0, later = this.isNewest ? 0 : end.length; known + 1 < later; ) {
+    for (let known = 0, later = this.isNewest ? 0 : end.length; known + 1 < later;) {
       const middle = Math.floor((known + later) / 2);
       const found = yield* index.inChain(Chain.remainders, owner, middle);
       if (found < cells) [known, row] = [middle, found];

@@ -44,7 +44,7 @@ export class ScanTables {
   *otherRows(visit: (words: Uint32Array, at: number, row: number) => void): Work {
     const { accounts, disk } = this;
     const { table } = accounts;
-    for (let row = table.firstRow; row < table.count; ) {
+    for (let row = table.firstRow; row < table.count;) {
       const end = Math.min(table.count, row + roomMax);
       disk.store.release();
       table.wantRange(row, end);
@@ -61,7 +61,7 @@ export class ScanTables {
     const { disk, accounts } = this;
     const { cells } = disk.books;
     const { words } = this.memory;
-    for (let row = cells.firstRow; row < cells.count; ) {
+    for (let row = cells.firstRow; row < cells.count;) {
       const records: number[] = [];
       row = yield* visitRecords(disk, this.memory, row, (at) => {
         if (words[at + head.kind] === kind) records.push(at);

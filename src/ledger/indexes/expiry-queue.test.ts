@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
@@ -9,8 +9,8 @@ function time(value: bigint): Uint32Array {
   return new Uint32Array([Number(value & 0xffff_ffffn), Number(value >> 32n)]);
 }
 
-test("hands out transfers by time of expiry, then row, whatever is removed meanwhile", () => {
-  fc.assert(
+test("hands out transfers by time of expiry, then row, whatever is removed meanwhile", async () => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const random = new Prng(seed);
       const queue = new ExpiryQueue(allocateOnHeap);

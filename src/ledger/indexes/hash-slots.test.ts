@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
 import { HashSlots } from "./hash-slots.ts";
@@ -23,8 +23,8 @@ function found(slots: HashSlots, hash: number): number[] {
   return references.sort((a, b) => a - b);
 }
 
-test("finds every reference of every hash while the table grows, many hashes being equal", () => {
-  fc.assert(
+test("finds every reference of every hash while the table grows, many hashes being equal", async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.constantFrom(0xffff_ffff, 0xf000_00ff, 0xff), (seed, mask) => {
       const random = new Prng(seed);
       const slots = new HashSlots(5, new Recycler(allocateOnHeap));
@@ -53,8 +53,8 @@ test("finds every reference of every hash while the table grows, many hashes bei
   );
 });
 
-test("undoes inserts, newest first, in the middle of growth", () => {
-  fc.assert(
+test("undoes inserts, newest first, in the middle of growth", async () => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const random = new Prng(seed);
       const slots = new HashSlots(6, new Recycler(allocateOnHeap));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
 import { hashId, IdTable } from "./id-table.ts";
@@ -49,8 +49,8 @@ class Ids {
   }
 }
 
-test("agrees with a map through inserts, used-up ids, rollbacks and growth", () => {
-  fc.assert(
+test("agrees with a map through inserts, used-up ids, rollbacks and growth", async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer(), (seed, hashSeed) => {
       const random = new Prng(seed);
       const ids = new Ids(hashSeed >>> 0);

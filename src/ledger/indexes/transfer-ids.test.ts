@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
 import { Recycler } from "./recycler.ts";
@@ -102,8 +102,8 @@ class World {
   }
 }
 
-test("knows the ids from `covered` on through cuts, rollbacks and restarts, and no others", () => {
-  fc.assert(
+test("knows the ids from `covered` on through cuts, rollbacks and restarts, and no others", async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.nat(), (seed, hashSeed) => {
       const random = new Prng(seed);
       const world = new World(hashSeed);

@@ -1,6 +1,6 @@
 // @module-tag quick
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
 import { loadAddon } from "../addon.ts";
 import {
@@ -181,7 +181,7 @@ describe("the choice of the implementation", () => {
   });
 });
 
-test("twin and addon agree at every length and alignment", () => {
+test("twin and addon agree at every length and alignment", async () => {
   const bytes = new Uint8Array(72_000);
   for (let at = 0; at < bytes.length; at += 1) bytes[at] = Math.imul(at, 0x9e37_79b1) >>> 24;
   const expected = new Uint8Array(20);
@@ -191,7 +191,7 @@ test("twin and addon agree at every length and alignment", () => {
     fc.nat(100),
     fc.nat(2000).map((chunks) => chunks * 32),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(length, fc.nat(1000), fc.nat(4), fc.nat(255), (length, at, targetAt, byte) => {
       bytes[at + (length >> 1)] = byte;
       checksumPortable(expected, targetAt, bytes, at, length);

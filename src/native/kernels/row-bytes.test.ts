@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { casesWith, needs } from "../../../test/support/systems.ts";
 import { Prng } from "../../core/prng.ts";
@@ -73,8 +73,8 @@ test.each(both)(
 
 test.each(both)(
   "rows come back, from an encoding that no size of steps changes (%#)",
-  (kernels) => {
-    fc.assert(
+  async (kernels) => {
+    await fc.assert(
       fc.property(drawnRows, fc.array(fc.nat(groupRows)), fc.nat(), (rows, cuts, seed) => {
         const count = rows.length / 32;
         const code = encode(portableByteKernels, rows);
@@ -101,10 +101,10 @@ test.each(both)("random rows come back, or say that they outgrew their room (%#)
   }
 });
 
-test("both refuse or read a damaged group in the same way", needs("addon"), () => {
+test("both refuse or read a damaged group in the same way", needs("addon"), async () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
   const outcomes = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(drawnRows, damage, fc.nat(3), fc.nat(3), (rows, bytes, cut, more) => {
       const whole = encode(portableByteKernels, rows);
       const view = new Uint8Array(whole.buffer);
@@ -120,9 +120,9 @@ test("both refuse or read a damaged group in the same way", needs("addon"), () =
   expect(outcomes.size).toBe(2);
 });
 
-test.each(both)("no bytes make a read leave its room (%#)", (kernels) => {
+test.each(both)("no bytes make a read leave its room (%#)", async (kernels) => {
   const byte = fc.oneof(fc.constantFrom(0, 0x11, 0x44, 0xf0, 0xf1, 0xff), fc.nat(255));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(byte, { maxLength: 40 }), fc.nat(4), (bytes, count) => {
       const words = bytes.length >>> 2;
       const [zeros, ones] = [0, 255].map((beyond) => {

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { casesWith, needs } from "../../../test/support/systems.ts";
 import { loadAddon } from "../addon.ts";
@@ -46,8 +46,8 @@ test.each(both)(
 test(
   "both write the same words, keep to their room, and read the rows back",
   needs("addon"),
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(drawnRows, fc.nat(3), (rows, at) => {
         const count = rows.length / 32;
         const codes = both.map((kernels) => {
@@ -69,9 +69,9 @@ test(
   },
 );
 
-test("both read any words in the same way", needs("addon"), () => {
+test("both read any words in the same way", needs("addon"), async () => {
   const code = fc.array(fc.oneof(word, fc.nat(0x222), fc.nat()), { maxLength: 90, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(code, fc.nat(4), (words, count) => {
       const [portable, native] = both.map((kernels) => {
         const rows = new Uint32Array(32 * count);

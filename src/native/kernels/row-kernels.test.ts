@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { casesWith } from "../../../test/support/systems.ts";
 import { loadAddon } from "../addon.ts";
@@ -24,9 +24,9 @@ describe.each([
   ["portable", portableRowKernels] as const,
   ...casesWith("addon", ["native", loadAddon()!]),
 ])("%s", (_, kernels) => {
-  test("finds the words in use, and packs rows so that they unpack unchanged", () => {
+  test("finds the words in use, and packs rows so that they unpack unchanged", async () => {
     const extra = fc.oneof(fc.constantFrom(1, -1, 1 << 31), fc.integer());
-    fc.assert(
+    await fc.assert(
       fc.property(drawnRows, fc.nat(3), fc.nat(3), extra, (rows, at, targetAt, more) => {
         const source = Uint32Array.of(...Array(at).fill(garbage), ...rows.flat(), garbage);
         const used = kernels.usedWords(source, at, rows.length);

@@ -152,7 +152,7 @@ function writeInPlaceByCommand(path: string): void {
 function writeZeros(fd: number, range: FileRange): void {
   const zeros = allocatePages(1024 * 1024).bytes;
   const end = range.at + range.length;
-  for (let at = range.at; at < end; ) {
+  for (let at = range.at; at < end;) {
     at += writeSync(fd, zeros, 0, Math.min(zeros.length, end - at), at);
   }
 }

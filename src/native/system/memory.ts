@@ -6,7 +6,6 @@
  *
  * Memory is zeroed. Allocate it at startup: it is never freed early.
  */
-import { constants } from "node:buffer";
 import { assert } from "../../core/assert.ts";
 import { loadAddon } from "../addon.ts";
 import { nativeLayout } from "../layout.ts";
@@ -43,8 +42,6 @@ declare const WebAssembly: {
 const pageSize = nativeLayout.pageSize;
 const wasmPageSize = 65_536;
 const wasmPagesMax = 65_536;
-/** The runtime's maximum array size; 4 GiB in Node.js 20. Bytes. */
-const arraySizeMax = constants.MAX_LENGTH;
 /** Large enough for hundreds of messages, small against a machine's memory. Bytes. */
 const regionSize = 64 * 1024 * 1024;
 
@@ -132,12 +129,6 @@ function allocate(
 ): PageMemory {
   assert(Number.isSafeInteger(sizeBytes) && sizeBytes > 0, "memory has a size");
   assert(sizeBytes % 4 === 0, "memory is whole words");
-  if (sizeBytes > arraySizeMax) {
-    throw new MemoryError(
-      `${sizeBytes} bytes are needed in one allocation, but Node.js ${process.versions.node} ` +
-        `allows at most ${arraySizeMax}`,
-    );
-  }
   const native = loadAddon()?.[how](sizeBytes, large) ?? null;
   if (native !== null) {
     if (large) ids.set(native.memory, native.id);

@@ -110,7 +110,7 @@ export class Extensions {
   /** After `clear`: reads at least one, and on to the reader's end. */
   read(reader: WordReader, lines: number): void {
     this.memory = reader.memory;
-    for (let before = 0; reader.sound && (before === 0 || !reader.finished); ) {
+    for (let before = 0; reader.sound && (before === 0 || !reader.finished);) {
       const kind = reader.word();
       const at = reader.skip(reader.word());
       reader.require(kind > before && this.readOne(kind, at, reader.at, lines));

@@ -67,7 +67,7 @@ export function remaindersAt(words: Uint32Array, at: number, movesEnd: number): 
   const count = words[at + head.detail]! >>> remaindersShift;
   const end = at + words[at + head.words]!;
   // A client reads a reply, and so must not trust the numbers.
-  for (let next = movesEnd + paddingOf(movesEnd - at); found.length < count && next < end; ) {
+  for (let next = movesEnd + paddingOf(movesEnd - at); found.length < count && next < end;) {
     found.push(next);
     next += words[next + remainderHead.length]!;
   }

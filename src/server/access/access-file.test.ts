@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   AccessFileError,
@@ -24,12 +24,12 @@ test("a stronger right includes the weaker ones", () => {
   expect(file.plain).toBeNull();
 });
 
-test("a list of ledgers holds exactly its numbers", () => {
+test("a list of ledgers holds exactly its numbers", async () => {
   const ledger = fc.oneof(
     fc.integer({ min: 1, max: 20 }),
     fc.integer({ min: 1, max: 2 ** 32 - 1 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ledger), fc.array(ledger), (read, others) => {
       const caller = parseAccessFile(fileOf({ ...app, read })).identities[0]!;
       for (const number of [0, ...read, ...others]) {

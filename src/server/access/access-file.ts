@@ -229,7 +229,7 @@ function checkNesting(text: string): void {
     commaAt = character === "," ? at : -1;
     if (character === '"') {
       const start = at + 1;
-      for (at = start; at < text.length && text[at] !== '"'; ) at += text[at] === "\\" ? 2 : 1;
+      for (at = start; at < text.length && text[at] !== '"';) at += text[at] === "\\" ? 2 : 1;
       last = text.slice(start, at);
     } else if (character === "{" || character === "[") {
       if (open.push(new Set()) <= depthMax) continue;

@@ -80,7 +80,7 @@ export function bookRequestsOf(message: Message): BookRequest[] | null {
   if (!isOfBooks(operation) || framingOf(operation, bytes, headerSize, bodySize) === null)
     return null;
   const requests: BookRequest[] = [];
-  for (sections.begin(operation, words, headerSize, bodySize); sections.next(); ) {
+  for (sections.begin(operation, words, headerSize, bodySize); sections.next();) {
     assert(sections.open(sectionEnvelope, message), "the framing was checked");
     requests.push(describe(sections.operation, sectionEnvelope, isBundle(operation)));
   }

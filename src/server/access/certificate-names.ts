@@ -1,7 +1,5 @@
 /** The names by which an access file can know a client's certificate. */
 import type { X509Certificate } from "node:crypto";
-// In Node.js 20, `toLegacyObject` leaves `node:tls` broken for the whole process unless that module was loaded before.
-import "node:tls";
 
 /** The common names, then the DNS names and URIs. Untrusted text. */
 export function certificateNames(certificate: X509Certificate): string[] {

@@ -32,7 +32,7 @@ export class ReadBack implements StoppedFile {
   }
 
   read(target: Uint8Array, length: number, fileAt: number): boolean {
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const skip = (fileAt + done) % sectorSize;
       const wanted = Math.min(chunkSize, sectorCeil(skip + length - done));
       const count = Math.min(this.readChunk(wanted, fileAt + done - skip) - skip, length - done);

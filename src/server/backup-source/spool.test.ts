@@ -18,7 +18,7 @@ test("holds exactly the latest ops that fit, byte for byte", () => {
     const at = random.below(messageSizeMax);
     spool.append(op, source.subarray(at), length);
     kept.push(source.subarray(at, at + length));
-    for (size += length; size > capacity; ) size -= kept.shift()!.length;
+    for (size += length; size > capacity;) size -= kept.shift()!.length;
     const first = op - kept.length + 1;
     expect([first - 1, first, op, op + 1].map((one) => spool.has(one))).toEqual([
       false,

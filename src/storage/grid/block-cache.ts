@@ -3,8 +3,7 @@
  * preallocated slots. Its contents never affect an address or a byte that is written, so its size may differ per
  * replica.
  *
- * The slots are split across several pieces of memory: no array may exceed 4 GiB on Node.js 20, and word indexes stay
- * small integers.
+ * The slots are split across several pieces of memory, so that word indexes stay small integers.
  */
 import { assert } from "../../core/assert.ts";
 import { CacheCounters } from "../../core/counters.ts";

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FreeSet } from "./free-set.ts";
 
@@ -27,8 +27,8 @@ class Model {
   }
 }
 
-test("agrees with sets of addresses, also after a restart from a checkpoint", () => {
-  fc.assert(
+test("agrees with sets of addresses, also after a restart from a checkpoint", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ acquire: fc.nat(70), release: fc.array(fc.nat(500)) }), {
         minLength: 1,

@@ -12,7 +12,7 @@ import { blockLayout, partChecksumWords } from "../format.ts";
 const placeWords = 32;
 const placeChecksumAt = 4;
 const placesMin = 64;
-/** 2 GiB: arrays in Node.js 20 are limited to twice that. Enough for a grid of 1 TiB. */
+/** These places take 2 GiB, which is enough for a grid of 1 TiB. */
 const placesMax = 2 ** 24;
 
 const at = blockLayout.word;

@@ -163,7 +163,7 @@ export class BlockShape {
       target.set(words.subarray(blockAt + this.plainAt(first), blockAt + this.plainAt(end)), at);
       return;
     }
-    for (let entry = first; entry < end; ) {
+    for (let entry = first; entry < end;) {
       const next = this.partAfter(entry);
       const count = Math.min(end, this.firstFrom(next)) - entry;
       const from = this.groupAt(words, blockAt, entry / groupEntries);
@@ -190,7 +190,7 @@ export class BlockShape {
     const { entryWords } = this;
     const at = this.groupAt(words, blockAt, first / groupEntries);
     let low = 0;
-    for (let high = end - first - 1; low < high; ) {
+    for (let high = end - first - 1; low < high;) {
       const middle = (low + high + 1) >>> 1;
       if (compareEntry(words, at, entryWords, middle, sought, 0, 0) <= 0) low = middle;
       else high = middle - 1;
@@ -233,7 +233,7 @@ export class BlockShape {
     const entryAt = idAt - entryKeyAt;
     const begin = this.seekGroup(words, blockAt, first, end - 1, ids, entryAt, entryKeyAt);
     const at = this.groupAt(words, blockAt, begin / groupEntries);
-    for (let low = 0, high = Math.min(groupEntries, end - begin); low < high; ) {
+    for (let low = 0, high = Math.min(groupEntries, end - begin); low < high;) {
       const middle = (low + high) >>> 1;
       const order = compareEntry(words, at, entryWords, middle, ids, entryAt, entryKeyAt);
       if (order === 0) {
@@ -255,7 +255,7 @@ export class BlockShape {
     idAt: number,
     found: Uint32Array,
   ): boolean {
-    for (let low = first, high = end; low < high; ) {
+    for (let low = first, high = end; low < high;) {
       const middle = (low + high) >>> 1;
       const at = blockAt + this.plainAt(middle);
       const order = u128Compare(words, at + entryKeyAt, ids, idAt);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ascending, entriesOf, implementations } from "../../../test/support/run-entries.ts";
 import { Prng } from "../../core/prng.ts";
@@ -115,8 +115,8 @@ describe.each(implementations)("%s", (_, kernels) => {
     expect(allocations).toBeLessThanOrEqual(4);
   });
 
-  test("segments and tail hold all entries, sorted, in the order of their rows", () => {
-    fc.assert(
+  test("segments and tail hold all entries, sorted, in the order of their rows", async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(4, 6),
         fc.nat(700),

@@ -144,7 +144,7 @@ export class EntryBuffer {
     if (count === 0) return;
     const firstRow = u64ReadNumber(entries, 0);
     this.beginRows(firstRow, u64ReadNumber(entries, (count - 1) * entryWordsShort) - firstRow + 1);
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const used = this.tailCount;
       const end = Math.min(count, done + this.segmentEntries - used);
       const part = entries.subarray(done * entryWordsShort, end * entryWordsShort);
@@ -165,7 +165,7 @@ export class EntryBuffer {
     const { recordWords, lowMask, highMask } = column;
     const { entryWords, segmentEntries } = this;
     this.beginRows(firstRow, count);
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const used = this.tailCount;
       const rows = Math.min(count - done, segmentEntries - used);
       const write = rows < kernelRowsMin ? columnEntriesUnchecked : this.kernels.columnEntries;

@@ -182,7 +182,7 @@ test("two walks pass rows that only one of them has, and no other", () => {
     });
     const isBefore = (a: number, b: number): boolean => (ascending ? a < b : a > b);
     const common: number[] = [];
-    for (let target = start; target >= 0 && target < rows; ) {
+    for (let target = start; target >= 0 && target < rows;) {
       const one = seek(layout, first!.cursor, target);
       const other = one === noRow ? noRow : seek(layout, second!.cursor, target);
       if (other === noRow) break;

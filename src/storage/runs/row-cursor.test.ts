@@ -37,7 +37,7 @@ function addRows(
   random: Prng,
 ): void {
   const records = Uint32Array.from([...keys.flatMap((key) => [7, key]), 7]);
-  for (let at = first; at < end; ) {
+  for (let at = first; at < end;) {
     const count = Math.min(end - at, 1 + random.below(random.chance(0.5) ? 2 : 90));
     if (count === 1) index.addShort(firstRow + at, keys[at]!, 0);
     else index.addColumn(firstRow + at, count, records, 2 * at, column);
@@ -148,7 +148,7 @@ describe.each([0, 2 ** 20 - 100, 2 ** 32 - 205, 2 ** 40 - 600])("from row %i on"
           cursor.open(columns[at]!.index, Uint32Array.of(keys[at]!, 0), 0, step === 1, start);
         }
         const common: number[] = [];
-        for (let target = start; target >= firstRow; ) {
+        for (let target = start; target >= firstRow;) {
           const one = seek(layout, first, target);
           const other = one === noRow ? noRow : seek(layout, second, target);
           if (other === noRow) break;

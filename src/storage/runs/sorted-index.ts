@@ -196,7 +196,7 @@ export class SortedIndex implements BlockInputs {
     this.sealedCursors.set(sealed.cursors);
     if (sealedRun === null) return;
     const words = new Uint32Array(this.blockEntries * this.entryWords);
-    for (let left = sealedRun.entries; left > 0; ) {
+    for (let left = sealedRun.entries; left > 0;) {
       const count = Math.min(left, this.blockEntries);
       const merged = this.options.kernels.mergeEntries(
         words,

@@ -122,7 +122,7 @@ export class PagedTable {
 
   appendZeros(count: number): void {
     const pageRows = 1 << this.pageShift;
-    for (const end = this.count + count; this.count < end; ) {
+    for (const end = this.count + count; this.count < end;) {
       this.append();
       // The rest of that page is dirty and zero already.
       this.count = Math.min(end, this.count + (-this.rows & (pageRows - 1)));

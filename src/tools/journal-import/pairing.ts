@@ -32,7 +32,7 @@ function pairInOrder(postings: readonly Posting[]): Pair[] {
   let at = -1;
   let left = 0n;
   for (const debit of debits) {
-    for (let open = debit.units; open > 0n; ) {
+    for (let open = debit.units; open > 0n;) {
       if (left === 0n) {
         at += 1;
         left = -credits[at]!.units;
@@ -70,7 +70,7 @@ function untangle(pairs: Pair[]): Pair[] {
 export function pairUp(postings: readonly Posting[]): { pairs: Pair[]; netted: Pair[] } {
   const pairs: Pair[] = [];
   const netted: Pair[] = [];
-  for (let left = postings; left.length > 0; ) {
+  for (let left = postings; left.length > 0;) {
     const { currency } = left[0]!.account;
     const same = left.filter(({ account }) => account.currency === currency);
     for (const pair of untangle(pairInOrder(same)))

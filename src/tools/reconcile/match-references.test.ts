@@ -1,5 +1,5 @@
 /** What links a row and an entry, and what keeps them apart, from the texts as banks and bookkeepers write them. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { byDay, dateOf, excessOf, type Group, type Item, referenceKey } from "./items.ts";
 import { match } from "./match.ts";
@@ -166,7 +166,7 @@ test("every item is in at most one match, its sums agree, and its references do 
   );
   const kinds = ["cheque", "invoice", "payout"] as const;
   const seen = { byReference: 0, sums: 0, byAmount: 0, conflicting: 0 };
-  const property = fc.asyncProperty(payments, payments, async (rows, entries) => {
+  const property = fc.property(payments, payments, async (rows, entries) => {
     const spelled = ({ day, units, cheque, invoice, payout, style }: (typeof rows)[number]) => ({
       day,
       units,

@@ -1,5 +1,5 @@
 /** The matcher against a search through all pairings, and its invariants on arbitrary input. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { byDay, excessOf, filtered, type Group, type Item, isWithin } from "./items.ts";
 import { match } from "./match.ts";
@@ -32,9 +32,9 @@ function mostPairs({ rows, entries }: Group, days: number): number {
   return rows.filter((row) => place(row, new Set())).length;
 }
 
-test("of equal amounts, exactly those are in doubt that could be left over", () => {
+test("of equal amounts, exactly those are in doubt that could be left over", async () => {
   const side = fc.array(fc.record({ day: fc.nat(14) }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(side, side, fc.nat(3), (rows, entries, days) => {
       const all = groupOf(rows, entries);
       const { byAmount, ambiguous, left } = match(all, { from: 0, through: 14 }, days);
@@ -63,7 +63,7 @@ test("of equal amounts, exactly those are in doubt that could be left over", () 
   );
 });
 
-test("nothing is used twice, matches have equal sums, and no money goes missing", () => {
+test("nothing is used twice, matches have equal sums, and no money goes missing", async () => {
   const texts = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 2 });
   const item = fc.record({
     day: fc.nat(12),
@@ -76,7 +76,7 @@ test("nothing is used twice, matches have equal sums, and no money goes missing"
   });
   const period = { from: 3, through: 9 };
   const excess = (group: Group) => excessOf(filtered(group, (each) => isWithin(each, period)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(item), fc.array(item), (rows, entries) => {
       const all = groupOf(
         rows,

@@ -364,7 +364,7 @@ async function copyBytes(from: string, fd: number): Promise<void> {
 }
 
 function writeAll(fd: number, bytes: Uint8Array, fileAt: number): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     at += writeSync(fd, bytes, at, bytes.length - at, fileAt + at);
   }
 }

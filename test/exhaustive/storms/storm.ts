@@ -213,7 +213,7 @@ class Run {
   /** Gives up when the cluster has stopped answering. */
   private write(ops: number, atOnce: number): void {
     const { clients } = this;
-    for (let left = ops; left > 0; ) {
+    for (let left = ops; left > 0;) {
       left -= clients.write(Math.min(left, atOnce));
       if (!this.wait(3, () => !clients.areWriting)) return;
     }

@@ -19,7 +19,7 @@ function observed(server: Server) {
     const cursor = new RecordCursor();
     let size = 0;
     return (chunk: Buffer): Buffer => {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         const end = cursor.advance(chunk, at, chunk.length);
         size += end - at;
         at = end;

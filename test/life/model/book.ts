@@ -257,7 +257,7 @@ export class Book {
     const changes: Change[] = [];
     let passesOn =
       !post.isOfLevel8 && Boolean(!post.copied || post.nets || target!.nets || target!.isNetted);
-    for (let below = target!; passesOn && below.post!.reverses !== undefined; ) {
+    for (let below = target!; passesOn && below.post!.reverses !== undefined;) {
       const entry = this.entries.get(below.post!.reverses)!;
       const givesBack = changes.length % 2 === 0;
       const moved = lines.map((line) =>
@@ -286,7 +286,7 @@ export class Book {
   reversible(entry: Entry): number[] {
     let left = hasItems(entry) ? byItems(entry) : entry.left;
     const targetOf = ({ post }: Entry) => this.entries.get(post!.reverses!);
-    for (let below = entry; below.nets; ) {
+    for (let below = entry; below.nets;) {
       const refund = targetOf(below)!;
       const above = targetOf(refund);
       if (above === undefined) break;

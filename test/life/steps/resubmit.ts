@@ -53,7 +53,7 @@ async function resubmitTransfers(life: Life, path: string, all: PlainItem[]): Pr
       ? event.chain.some(({ id }) => cell(row, "id") === `${id}`)
       : cell(row, "id") === "0" && cell(row, "pending_id") === `${expires}`;
   const mistake = life.pick(all.filter(({ expires }) => expires === undefined));
-  for (let items = all.filter((item) => item !== mistake); items.length > 0; ) {
+  for (let items = all.filter((item) => item !== mistake); items.length > 0;) {
     const kept = rows.filter((row) => items.some((item) => isRowOf(row, item)));
     const [fault] = resubmit(Model.of(life.model.history), items, life.cluster.level);
     const printed = await submit(life, path, [head!, ...kept]);

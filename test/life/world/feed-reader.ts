@@ -28,7 +28,7 @@ export class FeedReader {
   }
 
   private async readOn(client: ExtendedClient): Promise<void> {
-    for (let remaining = 1; remaining > 0; ) {
+    for (let remaining = 1; remaining > 0;) {
       const { cursor: after, book } = this;
       const page = await client.readEvents({ after, ...(book && { book }) });
       this.events.push(...page.events);

@@ -5,7 +5,7 @@
  *
  * This file has the state, and what is stored. rules.ts decides entries, and posts.ts and writes.ts execute requests.
  *
- * A stored record lists its own fields before a spread. In Node.js 20, `{ ...record, added }` gives each object a
+ * A stored record lists its own fields before a spread. In V8, `{ ...record, added }` gives each object a
  * hidden class of its own, which makes every pass over a large book many times slower.
  */
 import type { ReferenceLedger } from "../ledger.ts";

@@ -70,7 +70,7 @@ export class Count {
   /** Returns the accounts that it has visited. */
   run(number: number): AccountKey[] {
     const visited: AccountKey[] = [];
-    for (let rest = number; rest > 0 && !this.isComplete; ) {
+    for (let rest = number; rest > 0 && !this.isComplete;) {
       const next = this.left.filter((key) => currencyOf(key) === this.currency).slice(0, rest);
       this.left = this.left.filter((key) => !next.includes(key));
       visited.push(...next);

@@ -465,7 +465,7 @@ function readAsks(reader: Reader, lines: readonly Line[]): Ask[] {
 
 /** Adds them to the entry. */
 function readExtensions(outer: Reader, entry: Entry): void {
-  for (let before = 0; outer.left > 0; ) {
+  for (let before = 0; outer.left > 0;) {
     const [kind, content] = [outer.word(), outer.take(outer.word())];
     const reader = new Reader(content);
     demand(kind > before && (kind >= lineMemosKind || content.length > 0));

@@ -77,7 +77,7 @@ export class Loop {
   }
 
   private runUntilWoken(): void {
-    for (this.woken = false; !this.woken; ) {
+    for (this.woken = false; !this.woken;) {
       if (!this.queue.runNext()) fail("something waits, and nothing is going to happen any more");
     }
   }

@@ -156,7 +156,7 @@ export class Restores {
     try {
       const place = cluster.places[0]!;
       const limitUs = loop.nowUs + 30 * second;
-      for (let rested = -1; place.state !== PlaceState.up || rested !== place.parts!.replica.op; ) {
+      for (let rested = -1; place.state !== PlaceState.up || rested !== place.parts!.replica.op;) {
         if (loop.nowUs > limitUs) fail(`a server on ${who} does not come to rest`);
         rested = place.parts?.replica.commitMin ?? -1;
         await loop.run(loop.sleep(second / 10));

@@ -68,7 +68,7 @@ function sameKey(words: Uint32Array, one: number, other: number, entryWords: num
 
 /** Turns the rows of each key around, among `count` entries from `at` on. */
 function reverseRows(words: Uint32Array, at: number, count: number, entryWords: number): void {
-  for (let first = 0; first < count; ) {
+  for (let first = 0; first < count;) {
     let end = first + 1;
     while (
       end < count &&

@@ -405,7 +405,7 @@ export class Operator {
 
   private async until(holds: () => boolean, atMostUs: number, pollUs = second / 10): Promise<void> {
     const { queue } = this.site;
-    for (const endUs = queue.nowUs + atMostUs; !holds() && queue.nowUs < endUs; )
+    for (const endUs = queue.nowUs + atMostUs; !holds() && queue.nowUs < endUs;)
       await this.sleep(pollUs);
   }
 

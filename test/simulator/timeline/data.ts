@@ -60,15 +60,7 @@ export type EventColumn = "at" | "who" | "kind" | "name" | "detail";
 export type CutColumn = "at" | "end" | "to" | "from";
 export type RequestColumn = "at" | "until" | "client" | "request" | "operation" | "ending";
 export type MessageColumn =
-  | "at"
-  | "took"
-  | "from"
-  | "to"
-  | "command"
-  | "view"
-  | "number"
-  | "size"
-  | "fate";
+  "at" | "took" | "from" | "to" | "command" | "view" | "number" | "size" | "fate";
 
 export interface TimelineData {
   readonly seed: string;

@@ -71,7 +71,7 @@ export class ListMaker {
   private draw(book: Book): Entry[] {
     const { random, source } = this;
     const entries: Entry[] = [];
-    for (const size = random.range(2, random.chance(0.8) ? 4 : 9); entries.length < size; ) {
+    for (const size = random.range(2, random.chance(0.8) ? 4 : 9); entries.length < size;) {
       const entry = source.entry([...book.supposed.keys()]);
       if (this.suppose(book, entry) || random.chance(0.06)) entries.push(entry);
     }

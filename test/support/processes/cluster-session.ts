@@ -58,7 +58,7 @@ class ReplicaConnection {
       // It tells the replica where this client's replies go.
       socket.write(this.greeting());
     });
-    socket.on("data", (bytes) => this.take(socket, bytes));
+    socket.on("data", (bytes: Buffer) => this.take(socket, bytes));
     socket.on("close", () => {
       this.socket = null;
       if (!this.closed) setTimeout(() => !this.closed && this.connect(), reconnectMs);

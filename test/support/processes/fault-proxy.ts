@@ -49,7 +49,7 @@ class Lane {
     private readonly source: Socket,
     private readonly sink: Socket,
   ) {
-    source.on("data", (bytes) => this.take(bytes));
+    source.on("data", (bytes: Buffer) => this.take(bytes));
     source.on("close", () => {
       this.sourceEnded = true;
       this.pump();

@@ -159,7 +159,7 @@ function allTransfers(reference: ReferenceLedger, from: bigint): Transfer[] {
 
 function allEvents(reference: ReferenceLedger, from: bigint): ChangeEvent[] {
   const list: ChangeEvent[] = [];
-  for (let next = from; ; ) {
+  for (let next = from; ;) {
     const page = reference.getChangeEvents({
       timestamp_min: next,
       timestamp_max: 0n,
@@ -214,7 +214,7 @@ async function readAll<T extends Account | Transfer>(
 ): Promise<Pages<T>> {
   const list: T[] = [];
   let timestamp = 0n;
-  for (let next = from; ; ) {
+  for (let next = from; ;) {
     const filter = queryFilterCodec.encode(makeQueryFilter({ timestamp_min: next }));
     const reply = await checker.roundTripRetrying(checker.buildBatches(operation, [filter]));
     const lastTimestamp = field(reply, at.reply.timestamp, 8);
@@ -228,7 +228,7 @@ async function readAll<T extends Account | Transfer>(
 
 async function readEvents(checker: Checker, from: bigint, upTo: bigint): Promise<ChangeEvent[]> {
   const list: ChangeEvent[] = [];
-  for (let next = from; next <= upTo; ) {
+  for (let next = from; next <= upTo;) {
     const filter = changeEventsFilterCodec.encode({
       timestamp_min: next,
       timestamp_max: upTo,

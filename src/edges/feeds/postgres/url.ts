@@ -34,7 +34,7 @@ const supported = {
     variable: "PGCONNECT_TIMEOUT",
     values: { pattern: /^-?\d{1,6}$/, text: "a number of seconds" },
   },
-  // Node.js 20 cannot set the interval or the count of the probes.
+  // The driver cannot set the interval or the count of the probes.
   keepalives: { values: number },
   keepalives_idle: { values: { pattern: /^\d{1,4}$/, text: "at most 9999 seconds" } },
   target_session_attrs: {

@@ -70,7 +70,7 @@ export class Count {
     const end = u64ReadNumber(state, position.end);
     let next = u64ReadNumber(state, position.next);
     let currency = state[position.currency]!;
-    for (let left = accountsMax; left > 0 && currency < book.ledgers.length; ) {
+    for (let left = accountsMax; left > 0 && currency < book.ledgers.length;) {
       walk.open(book, currency, prefix, 0, length, next);
       const count = yield* walk.load(next, end, left);
       yield* this.join(book, currency, count);

@@ -55,7 +55,7 @@ export class LimitBranch {
       if (left === 0 || (yield* parents.hadNoneBelow(key, 0))) continue;
       const rows: number[] = [];
       walk.open(book, currency, memory, nameAt, memory.words[nameAt]!, 0);
-      for (let from = 0; left > 0; ) {
+      for (let from = 0; left > 0;) {
         const wanted = Math.min(left, chunkRecords);
         const count = yield* walk.load(from, Number.POSITIVE_INFINITY, wanted);
         for (let item = 0; item < count; item += 1) {

@@ -39,7 +39,7 @@ export class Enrolment {
       const end = Math.min(last, members.count + chunkRecords);
       yield* this.loadNames(members.count, end);
       if (parents.areKept && parents.next === members.count) yield* parents.add(end);
-      for (let item = 0; members.count < end; ) {
+      for (let item = 0; members.count < end;) {
         const row = members.append();
         // Any other row has a member too, which nothing reads.
         if (!isAccountKey(accounts.words(row), accounts.at(row))) continue;
@@ -55,7 +55,7 @@ export class Enrolment {
     const { accounts, parents } = this.parts;
     const rows = accounts.table.count;
     const last = Math.min(this.groups.members.count, parents.next + countMax);
-    for (let end = parents.next; parents.areKept && parents.next === end && end < last; ) {
+    for (let end = parents.next; parents.areKept && parents.next === end && end < last;) {
       end = Math.min(last, end + chunkRecords);
       yield* this.loadNames(parents.next, end);
       yield* parents.add(end);

@@ -108,7 +108,7 @@ export class Groups {
   *load(): Work {
     const { groups } = this.disk.books;
     const rows = new Uint32Array(Math.min(chunkGroups, groups.count) * groupWords);
-    for (let number = 0; number < groups.count; ) {
+    for (let number = 0; number < groups.count;) {
       const end = number + (yield* this.disk.fetchRun(groups, number, chunkGroups, rows));
       for (let at = 0; number < end; number += 1, at += groupWords)
         this.packed(rows[at + groupHead.book]!).add(number, rows, at);

@@ -118,7 +118,7 @@ export class Rollups {
   *around(postings: number): Work<readonly [Rollup, Rollup | null]> {
     if (this.last.postings <= postings) return [this.last, null];
     let [before, after] = [beforeAll, this.last];
-    for (let low = 0, high = this.disk.books.rollups.count; low + 1 < high; ) {
+    for (let low = 0, high = this.disk.books.rollups.count; low + 1 < high;) {
       const middle = Math.floor((low + high) / 2);
       const rollup = yield* this.numbered(middle);
       if (rollup.postings <= postings) [low, before] = [middle, rollup];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { drawEntries, native, portable, shapes } from "../../../../test/support/run-entries.ts";
 import { casesWith, has, needs } from "../../../../test/support/systems.ts";
@@ -81,8 +81,8 @@ function same(one: Uint32Array, other: Uint32Array): boolean {
 const compute = (task: BuildTask): Promise<void> =>
   new Promise((resolve) => thread.build(task, resolve));
 
-test("outputs are all entries in order, as many as are certain", () => {
-  fc.assert(
+test("outputs are all entries in order, as many as are certain", async () => {
+  await fc.assert(
     fc.property(drawn, (value) => {
       const { task } = makeTask(native, value);
       const { entryWords, inputs, blockEntries, outputs, more } = value;
@@ -110,7 +110,7 @@ test("outputs are all entries in order, as many as are certain", () => {
 
 test("the thread and both kernels give the same words", needs("addon"), async () => {
   await fc.assert(
-    fc.asyncProperty(drawn, async (value) => {
+    fc.property(drawn, async (value) => {
       const here = makeTask(portable, value);
       const there = makeTask(native, value);
       here.task.run();
@@ -148,7 +148,7 @@ test("one input is sorted into one output, here and in the thread", async () => 
 
 test("tasks end in the order in which they began", needs("addon"), async () => {
   const order: number[] = [];
-  const value = fc.sample(drawn, { seed: 1, numRuns: 1 })[0]!;
+  const value = (await fc.sample(drawn, { seed: 1, numRuns: 1 }))[0]!;
   await Promise.all(
     Array.from({ length: 50 }, (_, index) =>
       compute(makeTask(native, value).task).then(() => order.push(index)),

@@ -166,7 +166,7 @@ export class BuildTask {
       const at = outputsAt + output * outputWords;
       const begin = plan[at]!;
       const entries = plan[at + 1]!;
-      for (let written = 0; written < entries; ) {
+      for (let written = 0; written < entries;) {
         for (let input = 0; input < inputs; input += 1) {
           const cursor = input * mergeCursorWords;
           const count = plan[inputsAt + input * inputWords]!;

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { implementations } from "../../../../test/support/run-entries.ts";
 
@@ -8,7 +8,7 @@ const word = fc.constantFrom(0, 0, 0, 0, 1, 0x1_0000, 0x8000_0001, 0xffff_ffff);
 const mask = fc.constantFrom(-1, 0, 0xffff, 0xffff_ffff);
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("writes an entry for each key that is not zero, and nothing else", () => {
+  test("writes an entry for each key that is not zero, and nothing else", async () => {
     const drawn = fc.record({
       records: fc.array(fc.array(word, { minLength: 9, maxLength: 9 }), { maxLength: 40 }),
       entryWords: fc.constantFrom(4, 6),
@@ -17,7 +17,7 @@ describe.each(implementations)("%s", (_, kernels) => {
       targetAt: fc.nat(3),
       masks: fc.tuple(mask, mask),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, ({ records, entryWords, firstRow, at, targetAt, masks }) => {
         const entries = records.flatMap((record, index) => {
           const key = record

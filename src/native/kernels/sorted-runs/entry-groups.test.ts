@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { groupOf } from "../../../../test/storage/sheet-model.ts";
 import { entriesOf, implementations, portable } from "../../../../test/support/run-entries.ts";
@@ -29,8 +29,8 @@ const drawn = fc
   });
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("entries are packed as the format says, within their room, and come back unchanged", () => {
-    fc.assert(
+  test("entries are packed as the format says, within their room, and come back unchanged", async () => {
+    await fc.assert(
       fc.property(drawn, ({ entryWords, count, entries, code }) => {
         const target = new Uint32Array(code.length + 4).fill(7);
         const pack = (room: number) =>
@@ -51,9 +51,9 @@ describe.each(implementations)("%s", (_, kernels) => {
     );
   });
 
-  test("damaged groups are refused or decoded as by the twin, and nothing beyond the entries is written", () => {
+  test("damaged groups are refused or decoded as by the twin, and nothing beyond the entries is written", async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, ({ entryWords, count, code, random }) => {
         fc.pre(count > 0);
         const damaged = Uint32Array.from(code);
@@ -85,8 +85,8 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("any entry of a group is read and compared without the others", () => {
-  fc.assert(
+test("any entry of a group is read and compared without the others", async () => {
+  await fc.assert(
     fc.property(drawn, ({ entryWords, count, entries, values, code, random }) => {
       const words = Uint32Array.from(code);
       const entry = new Uint32Array(entryWords);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   implementations,
@@ -13,7 +13,7 @@ import { checksumPortable } from "../checksum.ts";
 import { filterIdsMax, filterWords, idWords } from "./run-kernels.ts";
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("every id of a filter is found, wherever filter and ids lie", () => {
+  test("every id of a filter is found, wherever filter and ids lie", async () => {
     const drawn = fc.record({
       count: fc.oneof(fc.nat(50), fc.constant(filterIdsMax)),
       at: fc.nat(9),
@@ -21,7 +21,7 @@ describe.each(implementations)("%s", (_, kernels) => {
       filterAt: fc.nat(9),
       seed: fc.nat(2 ** 32 - 1),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, ({ count, at, stride, filterAt, seed }) => {
         const random = new Prng(seed);
         const ids = new Uint32Array(at + count * stride + idWords).map(() => random.u32());
@@ -80,8 +80,8 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("both set the same bits and give the same answers", needs("addon"), () => {
-  fc.assert(
+test("both set the same bits and give the same answers", needs("addon"), async () => {
+  await fc.assert(
     fc.property(fc.nat(filterIdsMax), fc.nat(2 ** 32 - 1), fc.boolean(), (count, seed, narrow) => {
       const random = new Prng(seed);
       const ids = new Uint32Array((count + 50) * idWords);

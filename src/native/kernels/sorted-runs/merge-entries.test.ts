@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   ascending,
@@ -59,8 +59,8 @@ function drawLists(
 }
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("block by block, the output is all entries in order", () => {
-    fc.assert(
+  test("block by block, the output is all entries in order", async () => {
+    await fc.assert(
       fc.property(drawn, ({ shape, entryWords, counts, room, oneArray, seed }) => {
         const lists = drawLists(shape, counts, entryWords, seed, true);
         const { inputs, cursors } = makeInputs(lists, oneArray, 0);
@@ -154,21 +154,27 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("both give the same words, whatever the inputs and wherever they stop", needs("addon"), () => {
-  fc.assert(
-    fc.property(drawn, ({ shape, entryWords, counts, room, oneArray, sorted, more, seed }) => {
-      const lists = drawLists(shape, counts, entryWords, seed, sorted);
-      const { inputs, cursors } = makeInputs(lists, oneArray, more);
-      const twinCursors = cursors.slice();
-      const target = new Uint32Array(room * entryWords);
-      const twin = new Uint32Array(room * entryWords);
-      for (let round = 0; round < 3; round += 1) {
-        const written = native.mergeEntries(target, 0, room, entryWords, inputs, cursors);
-        expect(portable.mergeEntries(twin, 0, room, entryWords, inputs, twinCursors)).toBe(written);
-        expect(target).toEqual(twin);
-        expect(cursors).toEqual(twinCursors);
-      }
-    }),
-    { numRuns: 500 },
-  );
-});
+test(
+  "both give the same words, whatever the inputs and wherever they stop",
+  needs("addon"),
+  async () => {
+    await fc.assert(
+      fc.property(drawn, ({ shape, entryWords, counts, room, oneArray, sorted, more, seed }) => {
+        const lists = drawLists(shape, counts, entryWords, seed, sorted);
+        const { inputs, cursors } = makeInputs(lists, oneArray, more);
+        const twinCursors = cursors.slice();
+        const target = new Uint32Array(room * entryWords);
+        const twin = new Uint32Array(room * entryWords);
+        for (let round = 0; round < 3; round += 1) {
+          const written = native.mergeEntries(target, 0, room, entryWords, inputs, cursors);
+          expect(portable.mergeEntries(twin, 0, room, entryWords, inputs, twinCursors)).toBe(
+            written,
+          );
+          expect(target).toEqual(twin);
+          expect(cursors).toEqual(twinCursors);
+        }
+      }),
+      { numRuns: 500 },
+    );
+  },
+);

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { implementations } from "../../../../test/support/run-entries.ts";
 import { u64WriteNumber } from "../../../core/u128.ts";
@@ -23,7 +23,7 @@ const rows = fc
   });
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("passes rows up to the first that both lists have, or up to the end of one", () => {
+  test("passes rows up to the first that both lists have, or up to the end of one", async () => {
     const drawn = fc.record({
       a: rows,
       b: rows,
@@ -31,7 +31,7 @@ describe.each(implementations)("%s", (_, kernels) => {
       at: fc.tuple(fc.nat(3), fc.nat(3)),
       ascending: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, ({ a, b, words, at, ascending }) => {
         const common = a.filter((row) => b.includes(row));
         const ends = ascending ? [a.at(-1)! + 1, b.at(-1)! + 1] : [a[0]! - 1, b[0]! - 1];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sliceFilters } from "../../../../test/support/filter-slices.ts";
 import {
@@ -137,8 +137,8 @@ const drawn = fc.record({
 });
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("finds the block of each run that may hold an id, by id and by run", () => {
-    fc.assert(
+  test("finds the block of each run that may hold an id, by id and by run", async () => {
+    await fc.assert(
       fc.property(drawn, ({ seed, runs: count, events, room, ascending: inOrder, open }) => {
         const random = new Prng(seed);
         const runs = drawRuns(random, count, seed, open);

@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   drawEntries,
@@ -12,7 +12,7 @@ import {
 } from "../../../../test/support/run-entries.ts";
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("finds the first entry that is not below the key", () => {
+  test("finds the first entry that is not below the key", async () => {
     const drawn = fc.record({
       shape: fc.constantFrom(...shapes),
       count: fc.nat(300),
@@ -22,7 +22,7 @@ describe.each(implementations)("%s", (_, kernels) => {
       pick: fc.nat(),
       step: fc.constantFrom(-1n, 0n, 1n, 2n ** 64n),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, ({ shape, count, entryWords, at, seed, pick, step }) => {
         const words = drawEntries(shape, count, entryWords, seed, at);
         portable.sortEntries(words, at, count, entryWords, new Uint32Array(words.length));

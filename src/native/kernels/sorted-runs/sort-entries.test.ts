@@ -1,5 +1,5 @@
 // @module-tag quick
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   ascending,
@@ -22,8 +22,8 @@ const drawn = fc.record({
 });
 
 describe.each(implementations)("%s", (_, kernels) => {
-  test("sorts entries of every shape as integers, and touches nothing beside them", () => {
-    fc.assert(
+  test("sorts entries of every shape as integers, and touches nothing beside them", async () => {
+    await fc.assert(
       fc.property(drawn, ({ shape, count, entryWords, at, seed }) => {
         const words = drawEntries(shape, count, entryWords, seed, at);
         const expected = ascending(entriesOf(words, at, count, entryWords));

@@ -38,7 +38,7 @@ export class Scan {
     const { disk } = this;
     const chunkRows = Math.min(this.limits.chunkRows, rowsIn(table));
     const words = new Uint32Array(chunkRows * table.rowWords);
-    for (let row = table.firstRow; row < table.count; ) {
+    for (let row = table.firstRow; row < table.count;) {
       const count = yield* disk.fetchRun(table, row, chunkRows, words);
       if (beside !== null) yield* this.bring(beside, row, row + count);
       for (let index = 0; index < count; index += 1, row += 1)
@@ -49,7 +49,7 @@ export class Scan {
 
   *pagedRows(table: PagedTable, visit: VisitRow): Work {
     const places = new RowPlaces(table.slabShift, table.firstRow);
-    for (let row = table.firstRow; row < table.count; ) {
+    for (let row = table.firstRow; row < table.count;) {
       const count = Math.min(this.limits.chunkRows, table.count - row);
       yield* this.bring(table, row, row + count);
       for (const end = row + count; row < end; row += 1)

@@ -67,7 +67,7 @@ async function recordsBetween(
   const from = (row: number) => recordsAt(channel, until, row);
   // Times rise with the rows.
   let first = 0;
-  for (let end = since === 0n ? 0 : 2 ** 46; first < end; ) {
+  for (let end = since === 0n ? 0 : 2 ** 46; first < end;) {
     const middle = Math.floor((first + end) / 2);
     const [record] = (await from(middle).page({ limit: 1 })).items;
     if (record !== undefined && momentOf("recorded", record.recorded) < since) first = middle + 1;

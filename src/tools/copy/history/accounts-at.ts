@@ -86,7 +86,7 @@ export async function* accountsAt(
   await checkNoImport(source, start, newest, changes);
 
   const writing = new Meter(bar, "writing");
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const room = newPage(batchEventsMax);
     const { bytesRead } = await spool.read(room.bytes, 0, room.bytes.length, done * recordSize);
     const page = partOf(room, 0, Math.floor(bytesRead / recordSize));

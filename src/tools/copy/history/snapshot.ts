@@ -50,7 +50,7 @@ export async function* pages<Reply extends Rows>(
     reply.catch(() => {});
     return reply;
   };
-  for (let page = await ask(since); page !== null && page.length > 0; ) {
+  for (let page = await ask(since); page !== null && page.length > 0;) {
     const next = ask(timestampOf(page, page.length - 1) + 1n);
     // The client sends from the event loop.
     await new Promise(setImmediate);

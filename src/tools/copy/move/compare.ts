@@ -34,7 +34,7 @@ export async function compareRows(
   const refill = async (rest: Page, side: AsyncIterator<Page>): Promise<Page> =>
     rest.length > 0 ? rest : ((await side.next()).value ?? none);
   let [left, right] = [none, none];
-  for (let rows = 0; ; ) {
+  for (let rows = 0; ;) {
     [left, right] = await Promise.all([refill(left, source), refill(right, target)]);
     if (left.length + right.length === 0) return rows;
     const count = Math.min(left.length, right.length);

@@ -185,7 +185,7 @@ async function copyRows(target: ExtendedClient, noun: Noun, page: Page): Promise
   const operation = noun === "account" ? Operation.copyAccounts : Operation.copyTransfers;
   const names = noun === "account" ? CreateAccountStatus : CreateTransferStatus;
   let created = 0;
-  for (let row = 0, waits = 0; row < page.length; ) {
+  for (let row = 0, waits = 0; row < page.length;) {
     const batch = partOf(page, row, Math.min(page.length, row + batchEventsMax));
     for (const status of await sendCopies(target, operation, batch)) {
       if (status === names.imported_event_timestamp_must_not_advance) {

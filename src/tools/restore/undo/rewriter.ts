@@ -254,7 +254,7 @@ export class Rewriter {
     const latest = this.timeBefore(next);
     while (after.wantsPulse(latest)) {
       let time = this.last.time + 1n + BigInt(pulseExpiryMax);
-      for (let due = latest; time < due; ) {
+      for (let due = latest; time < due;) {
         const middle = (time + due) / 2n;
         if (after.wantsPulse(middle)) due = middle;
         else time = middle + 1n;

@@ -222,7 +222,7 @@ export class WatchedLedger {
 
   /** The accounts that are not of books, in the order of their creation. Each is valid until the next. */
   async *plainAccounts(): AsyncGenerator<Uint32Array, undefined> {
-    for (let done = 0; ; ) {
+    for (let done = 0; ;) {
       const page = await this.accounts(done);
       if (page.length === 0) return;
       for (let at = 0; at < page.length; at += recordWords, done += 1) {
