@@ -43,7 +43,7 @@ async function digestOf(path: string): Promise<string> {
   return hash.digest("hex");
 }
 
-test("a rehearsal leaves no trace in the file, the metrics or the log", async () => {
+test("a rehearsal leaves nothing of its cluster in the file, the metrics or the log", async () => {
   const { path, metricsPort, options } = await loneMember();
   const before = await digestOf(path);
   const server = await ServerProcess.start(path, options);
@@ -62,15 +62,15 @@ test("a rehearsal leaves no trace in the file, the metrics or the log", async ()
   expect(server.log).not.toMatch(/view 1|session|checkpoint|format level/);
 });
 
-test("SIGTERM ends a rehearsal, and the process announces itself and exits with 0", async () => {
+test("SIGTERM ends a rehearsal, and the process exits with 0 without inviting clients", async () => {
   const { path, options } = await loneMember();
   const server = ServerProcess.spawn(path, options);
   await until(
-    () => server.log.includes("voting to leave view 0"),
+    () => server.log.includes("warming up"),
     () => server.log,
   );
   expect(await server.stop()).toEqual({ code: 0, signal: null });
-  expect(server.log).toContain("listening on");
+  expect(server.log).not.toContain("listening on");
 });
 
 test("a member in a small container starts cold instead of outgrowing its limit", async () => {

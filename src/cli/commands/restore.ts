@@ -148,7 +148,7 @@ export const resizeCommand = defineCommand({
       defaultText: "as before",
     }),
     journal: choice(["large", "small"], {
-      help: "1,024 slots for production, or the 64 of --development and embedded ledgers",
+      help: "1,024 slots for production, or the 64 of --development",
       defaultText: "as before",
     }),
     "clients-max": integer({
