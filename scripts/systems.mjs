@@ -5,6 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { unpackInto } from "../test/releases/modules.ts";
 import { build } from "./debian-packages.mjs";
 import { prepareArm64 } from "./systems/arm64.mjs";
 import { prepareMusl } from "./systems/musl.mjs";
@@ -40,7 +41,7 @@ function installPackage(systems) {
   writeFileSync(join(folder, "package.json"), '{ "private": true }');
   run("npm", ["install", "--ignore-scripts", "--no-audit", `--prefix=${folder}`, tarball]);
   // The last release, in a folder named "package".
-  run("tar", ["-xzf", "test/releases/965224d0.tgz", "-C", folder]);
+  unpackInto(folder, "test/releases/965224d0.tgz");
   copyFileSync("scripts/smoke.mjs", join(folder, "smoke.mjs"));
 }
 

@@ -6,10 +6,11 @@
  * the next. Its last message has its figures.
  */
 import { ok } from "node:assert";
-import { type ChildProcess, execFileSync, fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join, resolve } from "node:path";
 import { projectRoot } from "../../src/service/project-root.ts";
+import { unpackInto } from "../../test/releases/modules.ts";
 import { temporaryFolder } from "../peers/processes.ts";
 
 /** For a round. */
@@ -48,10 +49,9 @@ export async function runRounds<Figures>(
 
 /** Within the project, an archive finds its dependencies. */
 function unpacked(path: string): string {
-  if (!path.endsWith(".tgz")) return path;
-  const folder = temporaryFolder(join(projectRoot, "build"));
-  execFileSync("tar", ["-xzf", path], { cwd: folder });
-  return join(folder, "package");
+  return path.endsWith(".tgz")
+    ? unpackInto(temporaryFolder(join(projectRoot, "build")), path)
+    : path;
 }
 
 /** They have equally many turns. */

@@ -6,7 +6,15 @@
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -94,15 +102,26 @@ function unpack(release: ReleaseName): string {
   mkdirSync(parent, { recursive: true });
   const draft = mkdtempSync(join(parent, "draft-"));
   try {
-    // The tar of Git for Windows would take a drive letter for the name of a host.
-    execFileSync("tar", ["-xzf", relative(draft, archive)], { cwd: draft });
-    renameSync(join(draft, "package"), folder);
+    renameSync(unpackInto(draft, archive), folder);
   } catch (error) {
     // Another process may have been faster.
     if (!existsSync(folder)) throw error;
   } finally {
     rmSync(draft, { recursive: true, force: true });
   }
+  return folder;
+}
+
+/** Unpacks a released package into a folder within the project, and returns the package's folder. */
+export function unpackInto(parent: string, archive: string): string {
+  // The tar of Git for Windows would take a drive letter for the name of a host.
+  execFileSync("tar", ["-xzf", relative(parent, archive)], { cwd: parent });
+  const folder = join(parent, "package");
+  // The release pins this library, because it uses its inner parts.
+  const hashes = join("node_modules", "released-hashes");
+  cpSync(join(folderWith(hashes), hashes), join(folder, "node_modules", "@noble", "hashes"), {
+    recursive: true,
+  });
   return folder;
 }
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { temporaryFolder } from "../support/processes/server.ts";
-import type { Release, ReleaseName } from "./modules.ts";
+import { type Release, type ReleaseName, unpackInto } from "./modules.ts";
 
 export { lastRelease, type Release, releasedLevel } from "./modules.ts";
 
@@ -18,9 +18,8 @@ const releases = join(projectRoot, "test", "releases");
 export function releasedMain(release: ReleaseName): string {
   const parent = join(projectRoot, "build");
   mkdirSync(parent, { recursive: true });
-  const folder = temporaryFolder(parent);
-  execFileSync("tar", ["-xzf", join(releases, `${release}.tgz`)], { cwd: folder });
-  return join(folder, "package", "scripts", "pacioli.mjs");
+  const folder = unpackInto(temporaryFolder(parent), join(releases, `${release}.tgz`));
+  return join(folder, "scripts", "pacioli.mjs");
 }
 
 /** Unpacks these members of an archive in this folder, or all of them. @returns The new temporary folder. */
