@@ -1,5 +1,5 @@
 import { spawn, spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { nextOutput } from "./children.ts";
@@ -38,9 +38,15 @@ test("a reported death ends the waiting test, and not the next one", () => {
      test("waits", () => new Promise(() => unexpectedDeaths.publish(new Error("it died"))));
      test("follows", () => {});`,
   );
-  const args = [resolve("node_modules/vitest/vitest.mjs"), "run", "--reporter=json"];
-  const { stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: "utf8" });
-  expect(JSON.parse(stdout).testResults[0].assertionResults).toMatchObject([
+  const report = join(root, "report.json");
+  const args = [
+    resolve("node_modules/vitest/vitest.mjs"),
+    "run",
+    "--reporter=json",
+    `--outputFile=${report}`,
+  ];
+  spawnSync(process.execPath, args, { cwd: root });
+  expect(JSON.parse(readFileSync(report, "utf8")).testResults[0].assertionResults).toMatchObject([
     { status: "failed", failureMessages: [expect.stringContaining("it died")] },
     { status: "passed" },
   ]);
