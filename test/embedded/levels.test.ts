@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { ClientRequests } from "../../src/consensus/clients/client-requests.ts";
 import { Replica } from "../../src/consensus/replica.ts";
 import { levelLatest, levelServed } from "../../src/core/format-level.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
@@ -32,16 +33,21 @@ async function addAccount(ledger: Ledger, path: string): Promise<void> {
   await ledger.close();
 }
 
-/** Returns the level of the ledger, its warnings about that, and the requests that it dropped. */
+/** Returns the level of the ledger, its warnings about that, and the requests that it dropped before its raise. */
 async function visit(path: string, options: { levelMax?: number } = {}) {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   const onMessage = vi.spyOn(Replica.prototype, "onMessage");
+  // The replica's own count includes the copies that a client sends when the machine is slow.
+  const requests = ClientRequests.prototype as unknown as { awaitsRaise(): boolean };
+  const awaitsRaise = vi.spyOn(requests, "awaitsRaise");
   await addAccount(await openLedger(path, options), path);
-  const { levels, requests } = onMessage.mock.contexts[0] as Replica;
+  const { levels } = onMessage.mock.contexts[0] as Replica;
+  expect(awaitsRaise).toHaveBeenCalled();
+  const dropped = awaitsRaise.mock.results.filter(({ value }) => value).length;
   const warnings = warn.mock.calls.filter(([text]) => /level/.test(`${text}`));
   vi.restoreAllMocks();
   if (path !== ":memory:") expect((await levelsInFile(path)).levelNeeded).toBe(levels.level);
-  return { level: levels.level, warnings, dropped: requests.counters.dropped };
+  return { level: levels.level, warnings, dropped };
 }
 
 async function visitWithLastRelease(path: string, options: { levelMax?: number } = {}) {
