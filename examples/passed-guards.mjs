@@ -29,8 +29,8 @@ const chart =
 async function sideOf(account) {
   const sideOfType = (type) => (type === "asset" || type === "expense" ? "debit" : "credit");
   const meant = sides.find(([name]) => `${account}:`.startsWith(`${name}:`))?.[1];
-  const own = (await books.account(account))?.type;
-  if (own !== undefined) return sideOfType(own);
+  const own = await books.account(account);
+  if (own !== undefined && (!own.groupOnly || own.shared)) return sideOfType(own.type);
   const isBelow = (pattern) =>
     account.split(":").every((part, at) => [part, "*"].includes(pattern.split(":")[at]));
   const below = Object.entries(chart.accounts).filter(([pattern]) => isBelow(pattern));

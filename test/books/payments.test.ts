@@ -258,7 +258,7 @@ test("a frozen branch refuses old and new accounts below it, also after a restar
   expect(await codes()).toEqual(Array(4).fill("ok"));
 });
 
-test("a name that only groups accounts can freeze them, and has no other settings", async () => {
+test("a name that only groups accounts can freeze them", async () => {
   const { books } = await openShop();
   await books.define({ accounts: { "customers:*:cash": { type: "liability" } } });
   const pay = (name: string) => codeOf(books.post(name, { lines: [line("bank", name, 1)] }));
@@ -267,9 +267,9 @@ test("a name that only groups accounts can freeze them, and has no other setting
     "account_frozen",
     "ok",
   ]);
-  expect(await codeOf(books.update("customers:42", { title: "Ada" }))).toBe("unknown_account");
   expect(await codeOf(books.update("costumers:42", { frozenBelow: true }))).toBe("unknown_account");
   expect(await all(books.accounts({ under: "customers" }))).toMatchObject([
+    { name: "customers:42", groupOnly: true, frozenBelow: true },
     { name: "customers:43:cash" },
   ]);
 });

@@ -242,6 +242,18 @@ test("a dry run is refused in the same words as the command, and neither changes
   expect(await all(books.records())).toEqual(before);
 });
 
+test("update gives a group a title, tags and a freeze, which account and reports show", async () => {
+  await change("update wallets --title=Wallets --tag=kind=float --frozen-below=on");
+  expect((await command("account wallets")).stdout).toMatch(
+    /^name: wallets\ntype: group\nfrozenBelow: true\ntags: {"kind":"float"}\ntitle: Wallets\n/,
+  );
+  expect((await command("trial-balance --currency=USD --depth=1")).stdout).toMatch(
+    /^wallets +Wallets /m,
+  );
+  await change("update wallets --unset=title --unset=tag:kind --frozen-below=off");
+  expect(await books.account("wallets")).toBeUndefined();
+});
+
 test("a hold that the last release's command has ended at level 4 can be ended again", async () => {
   const old = await openAt(4);
   await fill(old.books).finally(old.ledger.close);
@@ -296,7 +308,7 @@ test("a shared limit is defined, changed, and shown beside its balance", async (
   );
   const shown = JSON.parse((await command(`account ${ada} --json`)).stdout);
   expect(shown).toEqual(await books.account(ada));
-  expect((await command("account wallets")).stderr).toContain("neither an account nor");
+  expect((await command("account wallets")).stderr).toContain("nor a group with settings");
   const { stdout } = await command("chart");
   expect(JSON.parse(stdout)).toEqual(await books.chart());
   expect((await define(stdout, "--dry-run")).stdout).toContain("would not change");

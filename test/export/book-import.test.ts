@@ -73,6 +73,20 @@ test.each(["debits_posted", "credits_posted", "debits_pending"] as const)(
   },
 );
 
+test("an import copies the title and tags of a group, unless the ledger is below level 9", async () => {
+  const { ledger, books } = await openShop();
+  await books.update("income", { title: "Removed" });
+  await books.update("income", { title: null });
+  await books.update("wallets", { title: "Wallets", tags: { kind: "float" }, frozen: true });
+  const checked = await checkFiles(await filesOf(ledger));
+  const target = await emptyLedger();
+  await importLedger(target, checked);
+  const copied = await all((await openBooks(target)).accounts());
+  expect(copied).toEqual(await all(books.accounts()));
+  expect(copied).toContainEqual(expect.objectContaining({ title: "Wallets", frozen: true }));
+  await expect(importLedger((await openAt(8)).ledger, checked)).rejects.toThrow("format level 9");
+});
+
 const hourMs = 3_600_000;
 
 /** A book whose clock is ten hours behind that of the cluster into which it is imported. */

@@ -47,6 +47,23 @@ async function pagesOf(api: Api, path: string) {
   return pages.map(({ items }) => items);
 }
 
+test("a group keeps its title, tags and freeze, and takes no entry", async () => {
+  const { api, book } = await shop();
+  const path = `${book}/accounts/wallets`;
+  const settings = { title: "Wallets", tags: { kind: "float" }, frozenBelow: true };
+  expect((await api.get(path)).outcome).toBe("404 unknown_account");
+  expect((await api.send("PATCH", path, settings)).outcome).toBe("204");
+  const { body } = await api.get(path);
+  expect(body).toMatchObject({ name: "wallets", groupOnly: true, ...settings });
+  expect((await api.get(`${book}/accounts?tag=kind=float`)).body.items).toEqual([body]);
+  const direct = await api.put(`${book}/entries/a`, { lines: [line("bank", "wallets", 1)] });
+  expect(direct.outcome).toBe("422 unknown_account");
+  const patching = api.with({ "content-type": "application/merge-patch+json" });
+  const removal = { title: null, tags: null, frozenBelow: null };
+  expect((await patching.send("PATCH", path, removal)).outcome).toBe("204");
+  expect((await api.get(path)).outcome).toBe("404 unknown_account");
+});
+
 test("an entry is created, repeated, refused or malformed", async () => {
   const { api, book } = await shop();
   const put = async (key: string, entry: unknown) =>

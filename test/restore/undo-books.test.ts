@@ -54,6 +54,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
   await books.post("part", { reverses: "sale", lines: [line(fees, "bank", 4)] });
   await books.post("rest", { reverses: "sale" });
   await books.update(bob, { frozen: true });
+  await books.update("wallets", { title: "Wallets", tags: { kind: "float" } });
 
   const undone = await undo(ledger, 'book,key\nmain,"=wrong, ""é"""\n,part\n');
   expect(undone.changes).toEqual([
@@ -75,6 +76,10 @@ test("removes entries with their retries, keeps later settings, and lists what d
   ]);
   expect(await codeOf(undone.books.post(key, mistake))).toBe("key_reused");
   expect(await undone.books.account(bob)).toMatchObject({ title: "Bob", frozen: true });
+  expect(await undone.books.account("wallets")).toMatchObject({
+    title: "Wallets",
+    tags: { kind: "float" },
+  });
   expect(await undone.books.chart()).toMatchObject({ fiscalYearStart: "04-01" });
   expect(await all((await openBooks(undone.ledger, { book: "other" })).records())).toEqual(
     await all(other.records()),

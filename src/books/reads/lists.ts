@@ -172,11 +172,7 @@ export async function accountSource(
   const text = filter.under === undefined ? "" : nameOf("under", filter.under);
   const tags = tagTexts(filter.tags);
   await checkBranch(channel, text);
-  return namesSource(text, tags, (name, own, rules) => {
-    const shown = namedAccount(name, own, rules);
-    // A group that has only `frozenBelow` was never in this list, and programs take its items for accounts.
-    return shown?.groupOnly && !shown.shared && !shown.frozen ? null : shown;
-  });
+  return namesSource(text, tags, namedAccount);
 }
 
 export function namesSource<T>(

@@ -68,7 +68,7 @@ function typeOfGroup(name: string, side: Side, { inForce }: Rules): AccountType 
 }
 
 /**
- * Null for a name that is neither an account, nor a branch that is shared or frozen. Its `version` is a digest of
+ * Null for a name that is neither an account, nor a group that has something to show. Its `version` is a digest of
  * what it shows. So it also follows the limits of the chart, and a restore cannot give it to other settings.
  */
 export function namedAccount(name: string, own: StoredSettings, rules: Rules): NamedAccount | null {
@@ -82,7 +82,9 @@ function settingsInForce(name: string, stored: StoredSettings, rules: Rules): Na
   const rule = rules.of(name);
   const shared = sharedInForce(name, settings.shared, rules);
   if (rule === null) {
-    if (!(shared || settings.frozen || settings.frozenBelow) || !rules.hasBelow(name)) return null;
+    const { title, tags = {}, frozen, frozenBelow } = settings;
+    const isShown = shared || title || Object.keys(tags).length > 0 || frozen || frozenBelow;
+    if (!isShown || !rules.hasBelow(name)) return null;
     const side = shared?.side ?? (rules.onSide("debit").hasBelow(name) ? "debit" : "credit");
     const type = typeOfGroup(name, side, rules);
     return { name, type, groupOnly: true, ...settings, ...(shared && { shared }) };

@@ -128,13 +128,13 @@ async function firstPass(snapshot: Snapshot, chart: KnownChart, question: Questi
 }
 
 function likelyRows({ rules }: KnownChart, { kind, under, depth, titles }: Question) {
-  const rows: { account: string }[] = [];
+  const rows = new Set<string>();
   for (const [name, { type }] of titles === false ? [] : Object.entries(rules.chart.accounts)) {
-    if (name.includes("*") || !reportTypes[kind].includes(type) || !isUnder(name, under)) continue;
-    if (depth === undefined || name.split(":").length <= depth) rows.push({ account: name });
-    if (rows.length > earlyTitlesMax) return [];
+    const row = name.split(":", depth).join(":");
+    if (row.includes("*") || !reportTypes[kind].includes(type) || !isUnder(name, under)) continue;
+    if (rows.add(row).size > earlyTitlesMax) return [];
   }
-  return rows;
+  return Array.from(rows, (account) => ({ account }));
 }
 
 function isSmall(tally: Tally): boolean {

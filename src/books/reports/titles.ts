@@ -12,9 +12,7 @@ type Rows = readonly { account: string; title?: string }[];
 /** @param known - These need no lookup. It gets the others, and is returned. */
 export async function addTitles(channel: ReadChannel, rows: Rows, known: Titles): Promise<Titles> {
   const names = new Set(rows.map(({ account }) => account).filter((name) => !known.has(name)));
-  // A name that only groups accounts cannot have one.
-  const wanted = [...names].filter((name) => channel.chart!.rules.of(name) !== null);
-  await lookUpAll(wanted, async (name) => {
+  await lookUpAll([...names], async (name) => {
     known.set(name, (await readSettings(channel, name)).settings.title || undefined);
   });
   for (const row of rows) {

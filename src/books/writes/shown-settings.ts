@@ -17,7 +17,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { Rules } from "../../protocol/books/rules.ts";
 import { amountIn } from "../../protocol/books/shared.ts";
 import { nameOf } from "../input.ts";
-import { namedAccount, sharedInForce } from "../reads/named-account.ts";
+import { sharedInForce } from "../reads/named-account.ts";
 import type { NamedAccount, SharedInForce } from "../types.ts";
 
 /** The limit without the parts that are only shown for the chart. */
@@ -80,16 +80,14 @@ export function settingsIn(
     given.shared = editedShared(given.shared, account, own.shared, rules, wasShown);
     if (given.shared === undefined) delete given.shared;
   }
-  if (!wasShown) return given;
-  const shown = namedAccount(account, own, rules);
-  if (shown === null) return given;
-  const { name = account, type = shown.type, groupOnly: _, ...settings } = given;
+  if (!wasShown || !rules.hasBranch(account)) return given;
+  const rule = rules.of(account);
+  const { name = account, type = rule?.type, groupOnly: _, ...settings } = given;
   if (nameOf("name", name) !== account)
     throw new Refused(
       "malformed",
       `the settings of ${name} cannot be given to ${account}; leave out name and type`,
     );
-  const rule = rules.of(account);
   if (rule === null) return settings;
   if (type !== rule.type)
     throw new Refused(

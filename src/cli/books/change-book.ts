@@ -47,7 +47,7 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
   const fields = Object.keys(settings) as (keyof Settings)[];
   if (fields.length === 0)
     throw new CommandError("books update needs a setting, such as --title, --min or --frozen=on.");
-  // Undefined for a group that is neither shared nor `frozen`. It can still have `frozenBelow`.
+  // Undefined for a group without settings.
   let before: NamedAccount | undefined;
   let after: NamedAccount | undefined;
   let hasBelow = false;

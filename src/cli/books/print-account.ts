@@ -28,7 +28,7 @@ export async function printAccount(run: BookRun, name: string): Promise<void> {
   const account = await books.account(name);
   if (account === undefined)
     throw new CommandError(
-      `${name} is neither an account nor a shared branch of the chart; 'pacioli books accounts' lists those in use.`,
+      `${name} is neither an account of the chart nor a group with settings; 'pacioli books accounts' lists those in use.`,
     );
   if (values.json) return terminal.out(`${jsonLine(account)}\n`);
   const { shared, balances: _, groupOnly, ...settings } = account;

@@ -113,7 +113,7 @@ export const actions = {
   reverse: action("KEY", "take back an entry, or a part of it", ["key", ...posting]),
   settle: action("KEY", "capture, release or change a hold", ["action", "key", ...posting]),
   lock: action("", "refuse entries dated up to a day", ["through", "reopen", ...changing]),
-  update: action("NAME", "change an account's title, tags, limits or freeze", [
+  update: action("NAME", "change a name's title, tags, limits or freeze", [
     "title",
     "tag",
     "min",

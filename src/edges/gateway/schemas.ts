@@ -260,7 +260,7 @@ const settings = {
     }),
   ),
   version: optional(text("Of these settings. A change with a stale one gets `version_changed`.")),
-  groupOnly: optional(flag("Only read: a shared or frozen branch whose own name no line may use.")),
+  groupOnly: optional(flag("Only read: a group, whose own name no line may use.")),
   balances: optional(mapOf(Balance, "Only read, for one shared branch: its sums by currency.")),
 };
 export const Settings = object(

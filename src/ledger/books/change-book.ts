@@ -237,7 +237,8 @@ export class ChangeBook {
     const before = found.version === 0 ? {} : settingsAt(loaded.memory, 0);
     const branch = coversBranches && !this.isStated(settings) && inferredBranch(before, settings);
     if (branch) settings.branch = branch;
-    if (!book.rules.allowsSettings(textAt(memory, nameAt), settings, coversBranches))
+    const { level } = parts.disk.store.settings;
+    if (!book.rules.allowsSettings(textAt(memory, nameAt), settings, level))
       return BookStatus.unknownAccount;
     room.spend(book.ledgers.length + (found.version === 0 ? 0 : cellsFor(loaded.word(head.words))));
     const [wasAbove, above] = [aboveOf(before), aboveOf(settings)];

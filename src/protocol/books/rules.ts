@@ -4,6 +4,7 @@
  *
  * Invariant: a name that has a type keeps it in every later chart. `conflict` refuses a chart that could change one.
  */
+import type { FormatLevel } from "../../core/format-level.ts";
 import { sideOf } from "./account-types.ts";
 import type { Chart, Rule, StoredSettings } from "./chart.ts";
 import { SharedRules } from "./shared.ts";
@@ -93,18 +94,18 @@ export class Rules {
     return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
   }
 
-  /**
-   * A name that only groups accounts has no settings, except that it can freeze them, and limit their sum.
-   * @param coversBranches - See `FormatLevel`.
-   */
-  allowsSettings(name: string, settings: StoredSettings, coversBranches = true): boolean {
+  /** A name that only groups accounts has no account of its own, so it has no settings that would bind one. */
+  allowsSettings(name: string, settings: StoredSettings, level: FormatLevel): boolean {
     if (settings.shared !== undefined && this.shared.sideOf(name) === null) return false;
     if (this.of(name) !== null) return true;
+    const allowed = ["frozenBelow", "shared", "branch"];
+    if (level.coversBranches && settings.frozen === (settings.branch?.frozen ?? false))
+      allowed.push("frozen");
+    if (level.describesGroups) allowed.push("title", "tags");
     const fields = Object.keys(settings);
-    const mayFreeze = coversBranches && settings.frozen === (settings.branch?.frozen ?? false);
-    const allowed = ["frozenBelow", "shared", "branch", ...(mayFreeze ? ["frozen"] : [])];
-    const areOfGroup = fields.every((field) => allowed.includes(field));
-    return fields.length > 0 && areOfGroup && this.hasBranch(name);
+    // Nothing is left of a group's settings once its title is removed.
+    if (fields.length === 0 && !level.describesGroups) return false;
+    return fields.every((field) => allowed.includes(field)) && this.hasBelow(name);
   }
 
   /** Whether the name or one below it has a rule. */

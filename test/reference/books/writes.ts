@@ -254,9 +254,13 @@ export class Write {
     if (inferred) settings.branch = inferred;
     const mayFreeze = books.level >= 9 && settings.frozen === Boolean(settings.branch?.frozen);
     const fields = Object.keys(settings);
+    const describes = books.level >= 9;
     const suits = (field: string) =>
-      field === "frozen" ? mayFreeze : /^(frozenBelow|shared|branch)$/.test(field);
-    const suitsGroup = fields.length > 0 && fields.every(suits);
+      field === "frozen"
+        ? mayFreeze
+        : /^(frozenBelow|shared|branch)$/.test(field) ||
+          (describes && /^(title|tags)$/.test(field));
+    const suitsGroup = (describes || fields.length > 0) && fields.every(suits);
     if (book.rule(name) === undefined && !(suitsGroup && book.isGroup(name)))
       return "unknown_account";
     if (settings.shared && sumGrowsByDebit(book.chart, name) === undefined)

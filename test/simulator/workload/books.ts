@@ -590,7 +590,7 @@ export class BookWorkload {
       ...(ofBranch ? { frozenBelow: random.chance(0.4) } : {}),
       ...(random.chance(0.4) ? this.limits() : {}),
     };
-    // A name without a rule can have only such settings. They are also short enough to be padded.
+    // Below level 9, a name without a rule can have only such settings. They are also short enough to be padded.
     if (ofBranch && random.chance(0.5))
       for (const field of ["title", "tags", "frozen"] as const) delete settings[field];
     const version = this.nearly(book.settings.get(name)?.length ?? 0);
