@@ -210,7 +210,7 @@ test("a dry run is refused in the same words as the command, and neither changes
     [`post x ${move(ada, bob, 1)} --amount=1,200`, "thousands"],
     [`post x ${move(ada, bob, 1)} --amount=5`, "--currency"],
     [`post x ${move(ada, bob, 1.001)}`, "more decimals"],
-    [`post order ${move(ada, bob, 1)}`, "other content, or to one that was undone; look at"],
+    [`post order ${move(ada, bob, 1)}`, `with lines[0].credit "${fees}", which is now "${bob}"`],
     ["reverse order --amount=5", "each line needs"],
     ["reverse order --currency=JPY", "leave it out"],
     ["reverse order top-up", "extra argument"],
@@ -252,6 +252,19 @@ test("update gives a group a title, tags and a freeze, which account and reports
   );
   await change("update wallets --unset=title --unset=tag:kind --frozen-below=off");
   expect(await books.account("wallets")).toBeUndefined();
+});
+
+test("a reused key shows the stored entry beside the error", async () => {
+  const text = `post order ${move(ada, fees, 11)}`;
+  const { stderr } = await command(text);
+  expect(stderr).toMatch(/income:fees +10.00 USD\nbooked earlier: order, dated 2024-02-10\n/);
+  const json = await command(`${text} --json`);
+  expect(json).toMatchObject({ status: 1, stdout: "" });
+  expect(JSON.parse(json.stderr.split("\n")[0]!)).toMatchObject({
+    code: "key_reused",
+    field: "lines[0].amount",
+    stored: await books.entry("order"),
+  });
 });
 
 test("a hold that the last release's command has ended at level 4 can be ended again", async () => {

@@ -122,6 +122,10 @@ test("open holds keep their deadlines, and their retries still match", async () 
   expect(await codeOf(books.post("open", { ...hold(24), lines: [line(ada, bob, 21)] }))).toBe(
     "key_reused",
   );
+  // The copy also has a date and fewer seconds, but a retry may differ in those.
+  const guarded = { ...hold(24), expect: [{ account: ada, min: "0 USD" }] };
+  await expect(books.post("open", guarded)).rejects.toMatchObject({ field: "expect" });
+  await expect(books.post("open", hold(1))).rejects.toMatchObject({ field: "hold.seconds" });
   expect(await codeOf(books.post("open", hold(1)))).toBe("key_reused");
   expect(await codeOf(old.post("open", hold(25)))).toBe("key_reused");
   await again();

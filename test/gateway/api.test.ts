@@ -64,6 +64,23 @@ test("a group keeps its title, tags and freeze, and takes no entry", async () =>
   expect((await api.get(path)).outcome).toBe("404 unknown_account");
 });
 
+test("a reused key names the field, and one answer has up to 1 MiB of stored entries", async () => {
+  const { api, book } = await shop();
+  const large = { ...topUp, data: "x".repeat(16_000) };
+  const keys = Array.from({ length: 70 }, (_, at) => `k${at}`);
+  await Promise.all(keys.map((key) => api.put(`${book}/entries/${key}`, large)));
+  const stored = (await api.get(`${book}/entries/k0`)).body;
+  const problem = { status: 422, code: "key_reused", field: "data" };
+  expect((await api.put(`${book}/entries/k0`, topUp)).body).toMatchObject({ ...problem, stored });
+  for (const atomic of [false, true]) {
+    const { results } = (await api.send("POST", `${book}/entries`, { ...many(70), atomic })).body;
+    expect(results).toMatchObject(keys.map(() => ({ problem })));
+    expect(results[0].problem.stored).toEqual(stored);
+    const shown = results.filter((result: { problem: object }) => "stored" in result.problem);
+    expect(shown).toHaveLength(Math.floor(limits.pageBytes / JSON.stringify(stored).length));
+  }
+});
+
 test("an entry is created, repeated, refused or malformed", async () => {
   const { api, book } = await shop();
   const put = async (key: string, entry: unknown) =>

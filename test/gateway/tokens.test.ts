@@ -92,6 +92,22 @@ test("every route, with no token, a read-only one, one for another book and a re
   await expectAll(as("leaver"), () => 401);
 });
 
+test("only a token that may read a book learns what a reused key has", async () => {
+  const { as } = await start();
+  const reuse = async (token: string) =>
+    (await as(token).put(`${book}/entries/first`, { lines: [line("bank", bob, 1)] })).body;
+  const told = { field: "lines[0].credit", stored: entry };
+  await grant(identity("leaver", { books: { main: "post" } }));
+  expect([await reuse("one"), await reuse("leaver")]).toMatchObject([told, told]);
+  await grant(identity("leaver", { books: { other: "post" } }));
+  for (const token of ["neighbour", "leaver"]) {
+    const problem = await reuse(token);
+    expect(problem.status).toBe(403);
+    expect(JSON.stringify(problem)).not.toContain(ada);
+  }
+  await grant();
+});
+
 test("a token lists exactly its books, and cannot take them for all", async () => {
   const { as, gateway } = await start();
   const names = ["hidden", "eu", "x".repeat(64), "us"];

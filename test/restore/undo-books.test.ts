@@ -74,7 +74,9 @@ test("removes entries with their retries, keeps later settings, and lists what d
     { key: "part", lines: [] },
     { key: "rest", lines: [] },
   ]);
-  expect(await codeOf(undone.books.post(key, mistake))).toBe("key_reused");
+  const reuse = await undone.books.post(key, mistake).catch((error) => error);
+  expect(reuse).toMatchObject({ code: "key_reused", stored: { key, state: "undone" } });
+  expect([reuse.field, reuse.message]).toEqual([undefined, expect.stringContaining("was undone;")]);
   expect(await undone.books.account(bob)).toMatchObject({ title: "Bob", frozen: true });
   expect(await undone.books.account("wallets")).toMatchObject({
     title: "Wallets",

@@ -4,7 +4,7 @@
  *
  * Invariant: it only reads, and compares here. So no other form of an entry is ever sent.
  */
-import type { Content } from "../../protocol/books/content.ts";
+import { type Content, checkReply } from "../../protocol/books/content.ts";
 import { readEntry, skipRecord } from "../../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../../protocol/books/entry.ts";
 import { bookLimits, EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
@@ -13,8 +13,9 @@ import { momentText } from "../../protocol/books/texts.ts";
 import { isBare, isUndone } from "../../protocol/books/undone.ts";
 import type { Expectation } from "../../protocol/books/values.ts";
 import { textAt, textWords } from "../../protocol/books/words.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
 import { canonicalJson, isUnder } from "../input.ts";
-import type { ReadChannel } from "../transport/channel.ts";
+import type { Page, ReadChannel } from "../transport/channel.ts";
 import { contentOf } from "../transport/item.ts";
 import { encodeEntry } from "./encode-entry.ts";
 import type { Guard } from "./encode-moves.ts";
@@ -32,41 +33,83 @@ function viewOf({ memory, at, end }: Content): EntryView {
   return view;
 }
 
-/** @param data - The caller's object. */
-export async function isReplay(channel: ReadChannel, item: EntryItem, data: unknown) {
-  const { key, guards, source } = item;
-  let retry = viewOf(item.content);
-  const older = data === undefined ? null : olderData(retry, data);
-  const isSpread = guards.some(mayBeSpread);
-  const isEmpty = retry.moves.lines === 0 && !retry.has(linkFlags);
-  // The ledger takes the retries of two kinds of copies for other entries. An import gives an open hold only the seconds
-  // that are left of it. The copy of a release states the day to which a lock had moved its original.
-  const word = retry.releases ? entryDateWord : entrySecondsWord;
-  const asked = retry.memory.words[retry.at + word]!;
-  if (older === null && !isSpread && !isEmpty && asked === 0) return false;
+/**
+ * The ledger takes the retries of two kinds of copies for other entries. An import gives an open hold only the seconds that
+ * are left of it. The copy of a release states the day to which a lock had moved its original.
+ */
+const shiftedWordOf = (retry: EntryView): number =>
+  retry.releases ? entryDateWord : entrySecondsWord;
 
-  const page = await channel.read({ kind: ItemKind.readEntry, text: key });
+const wordOf = ({ memory, at }: Content, word: number): number => memory.words[at + word]!;
+
+/** @param page - It has the entry. */
+function storedIn(page: Page): EntryView {
   const reader = page.items();
   const stored = new EntryView();
-  if (page.count === 0 || !stored.openRecord(reader.memory, skipRecord(reader))) return false;
+  checkReply(stored.openRecord(reader.memory, skipRecord(reader)));
+  return stored;
+}
+
+/** @param data - The caller's object. */
+export async function isReplay(channel: ReadChannel, item: EntryItem, data: unknown) {
+  const retry = viewOf(item.content);
+  const isEmpty = retry.moves.lines === 0 && !retry.has(linkFlags);
+  const mayHaveOtherBytes =
+    isEmpty ||
+    wordOf(retry, shiftedWordOf(retry)) !== 0 ||
+    item.guards.some(mayBeSpread) ||
+    olderData(retry, data) !== null;
+  if (!mayHaveOtherBytes) return false;
+
+  const page = await channel.read({ kind: ItemKind.readEntry, text: item.key });
+  if (page.count === 0) return false;
+  const stored = storedIn(page);
   // A caller posts an empty entry to learn whether its key has booked something, and takes `key_reused` for a yes. So it
   // repeats an undone entry, and also the one with only a date that an undo of release 0.3.0 has left.
   if (isEmpty && (isUndone(stored) || (isBare(stored) && isBare(retry) && retry.date === 0)))
     return true;
-  if (isSpread) {
+  const forms = comparableForms(channel.chart!, item, data, page);
+  const { memory, at, end } = forms.stored;
+  return forms.retry.repeats(memory.words, at, end - at);
+}
+
+/**
+ * The retry as the library of the stored entry would have sent it, and the stored entry without what an import has changed.
+ * @param page - It has the stored entry.
+ */
+export function comparableForms(
+  chart: KnownChart,
+  { key, content, guards, source }: EntryItem,
+  data: unknown,
+  page: Page,
+): { retry: EntryView; stored: Content } {
+  const record = storedIn(page);
+  let retry = viewOf(content);
+  const older = olderData(retry, data);
+  if (guards.some(mayBeSpread)) {
     const { entry, booked } = source!;
-    const expect = asBooked(entry.expect!, guards, readEntry(page.items(), channel.chart!).expect);
-    retry = viewOf(encodeEntry(key, { ...entry, expect }, channel.chart!, booked).content);
+    const expect = asBooked(entry.expect!, guards, readEntry(page.items(), chart).expect);
+    retry = viewOf(encodeEntry(key, { ...entry, expect }, chart, booked).content);
   }
-  const words = stored.memory.words.slice(stored.at, stored.end);
-  const isChanged = retry.releases ? words[word]! > asked : words[word]! < asked;
-  if (asked !== 0 && isChanged && stored.has(EntryFlag.copied)) words[word] = asked;
-  const forms = [retry, older === null ? null : withData(retry, older)];
-  return forms.some((form) => form?.repeats(words, 0, words.length));
+  if (older === textAt(record.memory, record.dataAt)) retry = withData(retry, older) ?? retry;
+  const stored = contentOf(bookLimits.entryBytes, (writer) =>
+    writer.copy(record.memory.words, record.at, record.end - record.at),
+  )!;
+  const isCopy = record.has(EntryFlag.copied);
+  for (const word of isCopy || retry.has(EntryFlag.copied)
+    ? [entryDateWord, entrySecondsWord]
+    : []) {
+    const [asked, booked] = [wordOf(retry, word), wordOf(stored, word)];
+    const isShifted =
+      isCopy && word === shiftedWordOf(retry) && (retry.releases ? booked > asked : booked < asked);
+    if (isShifted || asked === 0 || booked === 0) stored.memory.words[stored.at + word] = asked;
+  }
+  return { retry, stored };
 }
 
 /** Release 0.2.0 ignored `toJSON` in an entry's `data`, and stored the object's own fields. Null unless that differs. */
 function olderData({ memory, dataAt }: EntryView, data: unknown): string | null {
+  if (data === undefined) return null;
   try {
     const sent = textAt(memory, dataAt);
     const older = canonicalJson("data", data, bookLimits.dataBytes, false);

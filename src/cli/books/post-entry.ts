@@ -5,7 +5,13 @@
  * command books nothing more, even on another day. A dry run gives the ledger the same entry to judge.
  */
 import { channelOf, writesOver } from "../../books/book.ts";
-import { type NewEntry, type NewLine, type Posted, Refused } from "../../books/index.ts";
+import {
+  type Entry,
+  type NewEntry,
+  type NewLine,
+  type Posted,
+  Refused,
+} from "../../books/index.ts";
 import { currencyOf } from "../../formats/sheets/sheets.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { formatTable } from "../../formats/terminal/output.ts";
@@ -179,8 +185,11 @@ async function post(run: BookRun, key: string, entry: NewEntry): Promise<Posted>
     .catch((error: unknown) => {
       if (error instanceof Refused && error.code === "period_locked")
         error.message += "; give a later --date, or reopen them with 'pacioli books lock --reopen'";
-      if (error instanceof Refused && error.code === "key_reused")
-        error.message += " ('pacioli books entries' lists it)";
+      // The standard output stays empty, so that no script takes this entry for its own.
+      if (error instanceof Refused && error.stored !== undefined)
+        terminal.error(
+          values.json ? `${jsonLine(error)}\n` : entryText(error.stored, "booked earlier:"),
+        );
       throw error;
     });
   const notes = newAccounts.map(
@@ -194,11 +203,15 @@ async function post(run: BookRun, key: string, entry: NewEntry): Promise<Posted>
   return posted;
 }
 
-function postedText({ key, date, lines, state, replayed }: Posted, dryRun: boolean): string {
+function postedText(posted: Posted, dryRun: boolean): string {
+  if (posted.replayed) return entryText(posted, "changed nothing; booked earlier:");
+  return entryText(posted, dryRun ? "would book" : "booked");
+}
+
+function entryText({ key, date, lines, state }: Entry, verb: string): string {
   const rows = lines.map(({ debit, credit, amount }) => [debit, credit, amount].map(oneLine));
   const table =
     rows.length === 0 ? "" : formatTable(["debit", "credit", "amount"], rows, [false, false, true]);
   const what = `${oneLine(key)}, dated ${date}${state === "posted" ? "" : ` (${state})`}`;
-  if (replayed) return `${table}changed nothing; booked earlier: ${what}\n`;
-  return `${table}${dryRun ? "would book" : "booked"} ${what}\n`;
+  return `${table}${verb} ${what}\n`;
 }

@@ -14,12 +14,15 @@ import {
   RequestError,
 } from "../../core/request-error.ts";
 import { Refused } from "../../protocol/books/refused.ts";
+import type { Entry } from "../../protocol/books/values.ts";
 
 export const problemType = "application/problem+json";
 
 interface About {
   readonly line?: number | undefined;
   readonly account?: string | undefined;
+  readonly field?: string | undefined;
+  readonly stored?: Entry | undefined;
   readonly resume?: string | undefined;
   readonly reason?: Reason | undefined;
 }
@@ -29,6 +32,8 @@ export class Problem {
   readonly title: string;
   readonly line: number | undefined;
   readonly account: string | undefined;
+  readonly field: string | undefined;
+  stored: Entry | undefined;
   readonly resume: string | undefined;
   readonly reason: Reason | undefined;
 
@@ -41,6 +46,8 @@ export class Problem {
     this.title = STATUS_CODES[status]!;
     this.line = about.line;
     this.account = about.account;
+    this.field = about.field;
+    this.stored = about.stored;
     this.resume = about.resume;
     this.reason = about.reason;
   }

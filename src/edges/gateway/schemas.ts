@@ -57,22 +57,6 @@ export const money = (description = "An exact amount and its currency.") =>
 export const tags = mapOf(text(), "Up to 32 searchable names with their values.");
 export const type = oneOf(accountTypes);
 
-export const Problem = object(
-  {
-    status: integer(400, 599),
-    title: text(),
-    code: text("Stable. Compare this, not the detail.", "below_minimum"),
-    detail: text(),
-    line: optional(Type.Integer({ description: "The position in the entry's lines, from 0." })),
-    account: optional(name),
-    resume: optional(
-      text("With history_changed: a cursor that continues without a gap, if there is one."),
-    ),
-    reason: optional(text("With 503: disk_full if writes wait for disk space.", "disk_full")),
-  },
-  "Problem",
-);
-
 const limitOf = <Amount extends TSchema>(description: string, amount: Amount) =>
   optional(
     Type.Union([text("For all currencies.", "0"), mapOf(amount, "By currency."), Type.Null()], {
@@ -421,6 +405,29 @@ export const Posted = object(
     balances: listOf(object({ account: name, ...balance }, "MovedBalance")),
   },
   "Posted",
+);
+
+export const Problem = object(
+  {
+    status: integer(400, 599),
+    title: text(),
+    code: text("Stable. Compare this, not the detail.", "below_minimum"),
+    detail: text(),
+    line: optional(Type.Integer({ description: "The position in the entry's lines, from 0." })),
+    account: optional(name),
+    field: optional(
+      text(
+        "With key_reused: the first field that differs from the stored entry.",
+        "lines[1].amount",
+      ),
+    ),
+    stored: optional(Entry),
+    resume: optional(
+      text("With history_changed: a cursor that continues without a gap, if there is one."),
+    ),
+    reason: optional(text("With 503: disk_full if writes wait for disk space.", "disk_full")),
+  },
+  "Problem",
 );
 
 export const Bulk = object(

@@ -350,6 +350,23 @@ export function lastBalances(
   return balancesOf(reader, recorded, namesOf(view.moves), chart);
 }
 
+/** The entry in the view, without defaults. @param lines - Those of its movements. */
+function asPosted(lines: Line[], names: readonly string[], chart: Currencies): NewEntry {
+  const entry: NewEntry = view.has(EntryFlag.hasLines)
+    ? { lines: linesAsAsked(view, lines, chart) }
+    : {};
+  if (view.date !== 0) entry.date = dayText(view.date);
+  if (!isUndone(view)) addDetails(entry, names, chart);
+  return entry;
+}
+
+/** As the `entry` of its record. */
+export function entryAsPosted({ memory, at, end }: Content, chart: Currencies): NewEntry {
+  view.open(memory, at, end);
+  const names = namesOf(view.moves);
+  return asPosted(withMemos(view, linesOf(view.moves, names, chart)), names, chart);
+}
+
 /** With its place in a list, which a copy of the record would not have. */
 export function placedRecordAt(memory: Words, at: number, chart: Currencies): BookRecord {
   const record = recordAt(memory, at, chart);
@@ -382,15 +399,11 @@ export function recordAt(memory: Words, at: number, chart: Currencies): BookReco
     return { type: "expiry", ...recorded, key: textAt(memory, view.linkAt) };
   const names = namesOf(view.moves);
   const own = withMemos(view, linesOf(view.moves, names, chart));
-  const entry: NewEntry = view.has(EntryFlag.hasLines)
-    ? { lines: linesAsAsked(view, own, chart) }
-    : {};
+  const entry = asPosted(own, names, chart);
   // A reader that knows no actions must not take these for posted money.
   const lines = view.onlyAdjusts ? [] : own;
-  if (view.date !== 0) entry.date = date;
   const key = textAt(memory, view.keyAt);
   if (isUndone(view)) return { type: "entry", ...recorded, key, entry, date, lines, undone: true };
-  addDetails(entry, names, chart);
   const left = remaindersAt(words, at, view.moves.end).map((from) => leftIn(memory, from, chart));
   return { type: "entry", ...recorded, key, entry, date, lines, ...(left.length > 0 && { left }) };
 }

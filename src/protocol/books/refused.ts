@@ -1,4 +1,5 @@
 /** The error of a call that changed nothing, because of its input or a rule of the books. */
+import type { Entry } from "./values.ts";
 
 export type RefusalCode =
   | "malformed"
@@ -40,16 +41,27 @@ export class Refused extends Error {
   declare readonly line?: number;
   /** The account that caused the refusal, where known. */
   declare readonly account?: string;
+  /** With `key_reused`: the first field that differs from the stored entry as it was posted, such as `"lines[1].amount"`. */
+  declare readonly field?: string;
+  /** With `key_reused`: the entry that has the key. It is missing if it could not be read. */
+  declare readonly stored?: Entry;
 
   constructor(
     code: RefusalCode,
     message: string,
-    about: { line?: number | undefined; account?: string | undefined } = {},
+    about: {
+      line?: number | undefined;
+      account?: string | undefined;
+      field?: string | undefined;
+      stored?: Entry | undefined;
+    } = {},
   ) {
     super(about.line === undefined ? message : `${message} (lines[${about.line}])`);
     this.code = code;
     if (about.line !== undefined) this.line = about.line;
     if (about.account !== undefined) this.account = about.account;
+    if (about.field !== undefined) this.field = about.field;
+    if (about.stored !== undefined) this.stored = about.stored;
   }
 
   toJSON(): object {
