@@ -1,7 +1,12 @@
 /** A name that only groups accounts has a title, tags and a freeze of its own, but no account. */
-import { expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, openBooks, type Settings } from "../../src/books/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { openAt } from "../restore/old-ledgers.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { all, codeOf, line, openShop } from "./shop.ts";
+
+afterAll(cleanUp);
 
 const [loan, principal] = ["loans:7", "loans:7:principal"];
 const described = { title: "Car loan", tags: { product: "car" } };
@@ -108,4 +113,17 @@ test.each<[string, object, RegExp]>([
   for (const dryRun of [true, false])
     await expect(books.update(name, settings, { dryRun })).rejects.toThrow(advice);
   expect(await all(books.records())).toEqual(records);
+});
+
+test("at level 8, a group's title is refused until the raise", async () => {
+  const old = await openAt(8, { chart });
+  await old.books.update(loan, { frozenBelow: true });
+  await old.books.update("loans:8", { title: null });
+  await expect(old.books.update(loan, described)).rejects.toThrow("only from format level 9");
+  await old.ledger.close();
+  const ledger = await openLedger(old.path, { levelMax: 9 });
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger);
+  await books.update(loan, described);
+  expect(await books.account(loan)).toMatchObject({ ...described, frozenBelow: true });
 });
