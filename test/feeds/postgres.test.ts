@@ -84,6 +84,8 @@ test("two runners copy every kind of event once, with exact amounts and any text
   await books.post("d", { settles: "anew", hold: {}, lines: lines("1.00") });
   await books.post("e", { reverses: "a" });
   await books.post("f", { settles: "open", action: "capture-part", lines: lines("0.25") });
+  await books.update("wallets", { title: "Replaced" });
+  await books.update("wallets", { title: "Wallets", tags: { kind: "float" }, frozen: true });
   await untilExpiries(client, 1);
   await feeds[0]!.until(async () => (await books.entry("late"))!.state === "expired");
   await expectCopy(postgres, client, "pacioli", feeds[0]!);
@@ -102,6 +104,10 @@ test("two runners copy every kind of event once, with exact amounts and any text
     ["open", "6.75"],
     ["d", "1.00"],
   ]);
+  expect(await sql("select name, title, tags, frozen from named_groups")).toEqual([
+    ["wallets", "Wallets", { kind: "float" }, true],
+  ]);
+  expect(await sql("select from named_accounts where account = 'wallets'")).toEqual([]);
   const stored = oddText.replace("\0", "\ufffd");
   const odd = await sql(`select key, memo, tags, record->'entry'->'data', exact
       from entries join records using (seq) where exact is not null`);

@@ -31,7 +31,7 @@ const heldLines = (schema: string): string => `
  * Matching every name against every pattern would be slow. But a chart has few shapes of rules: `wallets:*:cash` has
  * the shape `%1$s:*:%3$s`. A name's parts, put into a shape, give the only rule of that shape that can apply.
  */
-const namedAccounts = (schema: string): string => `
+const withNames = (schema: string): string => `
   with charts as materialized (
     select book, rules, array(
       select shape from jsonb_object_keys(rules) pattern, lateral (
@@ -54,8 +54,16 @@ const namedAccounts = (schema: string): string => `
       select distinct on (book, account) book, record->>'account' as account, record->'settings' as settings,
         string_to_array(record->>'account', ':') as parts
       from ${schema}.records where type = 'settings' order by book, account, seq desc) latest using (book)
-  )
+  )`;
+
+const namedAccounts = (schema: string): string => `${withNames(schema)}
   select book, account, type, settings->>'title' as title, settings->'tags' as tags from names where type is not null`;
+
+/** A group's `frozen` always covers its branch, so both freezes mean the same. */
+const namedGroups = (schema: string): string => `${withNames(schema)}
+  select book, account as name, settings->>'title' as title, settings->'tags' as tags,
+    settings @> '{"frozen": true}' or settings @> '{"frozenBelow": true}' as frozen
+  from names where type is null`;
 
 /** For each entry that the field `left` of a reversal names: the newest such amounts. They replace what its reversals say. */
 const remainders = (schema: string): string => `
@@ -183,6 +191,7 @@ export const optionalViews = {
   reversible_lines: reversibleLines,
   account_balances: accountBalances,
   list_entries: listEntries,
+  named_groups: namedGroups,
 };
 
 /** Before release 0.7.0, these had the same columns but ignored bounces. Today's definitions contain `bouncesMark`. */
