@@ -65,6 +65,7 @@ export function copyOf<T>(value: T, fields: readonly string[] = []): WithoutNull
   const copy: Record<string, unknown> = { ...value };
   for (const field of fields) if (value[field] !== undefined) copy[field] = value[field];
   if (isObject(copy["tags"])) copy["tags"] = { ...copy["tags"] };
+  if (isObject(copy["accountTags"])) copy["accountTags"] = { ...copy["accountTags"] };
   // The fields stay, so that a misspelt one is still refused.
   for (const field of Object.keys(copy)) if (copy[field] === null) copy[field] = undefined;
   return copy as WithoutNull<T>;

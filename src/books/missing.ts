@@ -37,11 +37,13 @@ const tags: Check = {
   ...filter("tags"),
   isEmpty: (value) => isObject(value) && Object.keys(value).length === 0,
 };
+const accountTags: Check = { ...tags, field: "accountTags" };
 const text: Check = {
   ...filter("text"),
   isEmpty: (value) => typeof value === "string" && wordsOf(value) === null,
 };
 const entries = [branch("account"), tags, filter("state")];
+const report = [branch("under"), branch("match"), tags, accountTags];
 const write = [{ field: "dryRun", meaning: "really change the book" }];
 
 /** By method, or by the kind of object. Any other `null` is harmless, or has a meaning of its own. */
@@ -86,7 +88,7 @@ const checks: Readonly<Record<string, readonly Check[]>> = {
   ],
   "a chart": [{ field: "revision", meaning: "define it without a revision" }],
   settings: [{ field: "version", meaning: "overwrite newer settings" }],
-  "a query": [tags, text],
+  "a query": [tags, accountTags, text],
   openBooks: [{ field: "book", meaning: 'open the book "main"', inEveryMode: true }],
   define: write,
   post: write,
@@ -97,9 +99,9 @@ const checks: Readonly<Record<string, readonly Check[]>> = {
   findEntries: [...entries, text, filter("amount")],
   accounts: [branch("under"), tags],
   findAccounts: [branch("under"), tags, text],
-  balances: [branch("match"), tags, filter("min"), filter("max")],
-  report: [branch("under")],
-  streamReport: [branch("under")],
+  balances: [branch("match"), tags, accountTags, filter("min"), filter("max")],
+  report,
+  streamReport: report,
   generalLedger: [branch("account"), filter("currency")],
 };
 

@@ -98,9 +98,9 @@ const widening: Record<string, string> = {
   findEntries: "account tags state text amount",
   accounts: "under tags",
   findAccounts: "under tags text",
-  balances: "match tags min max",
-  report: "under",
-  streamReport: "under",
+  balances: "match tags accountTags min max",
+  report: "under match tags accountTags",
+  streamReport: "under match tags accountTags",
   generalLedger: "account currency",
 };
 

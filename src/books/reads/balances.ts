@@ -4,13 +4,16 @@
  */
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { ItemKind } from "../../protocol/books/format.ts";
+import type { Query } from "../../protocol/books/items.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
 import { malformed, tagTexts } from "../input.ts";
 import { amountOf } from "../money.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { BalanceFilter } from "../types.ts";
+import { askedTags } from "./asked-tags.ts";
 import { BalanceReader, Totals } from "./balance.ts";
 import { namesSource, type Source } from "./lists.ts";
+import { NameTags } from "./name-tags.ts";
 import { selectionOf, selectName } from "./selection.ts";
 import { readTotals } from "./totals.ts";
 
@@ -33,6 +36,7 @@ export async function balanceSearch(channel: ReadChannel, code: string, filter: 
   const { match, through, knownAt } = filter;
   const selection = match === undefined ? selectName("", false) : selectionOf("match", match);
   const tags = tagTexts(filter.tags);
+  const inherited = askedTags("accountTags", filter.accountTags);
   const currency = await channel.withChart((chart) => chart.currency(code));
   const [min, max] = [boundOf("min", filter.min, currency), boundOf("max", filter.max, currency)];
   const wants = (units: bigint): boolean => units >= (min ?? units) && units <= (max ?? units);
@@ -58,10 +62,21 @@ export async function balanceSearch(channel: ReadChannel, code: string, filter: 
     const balance = await reader.balanceOf(listed, sideOf(listed.totals.firstType), wants);
     return balance && { account: name, ...balance };
   };
+  let nameTags: NameTags | undefined;
+  const selectAll = async (candidates: Candidate[], moment: bigint) => {
+    const read = (query: Query) => channel.read({ ...query, knownAt: moment });
+    nameTags ??= inherited && new NameTags({ read }, inherited);
+    await nameTags?.readNames(candidates.map(({ name }) => name));
+    const passes = ({ name }: Candidate): boolean => nameTags?.dimensionOf(name) !== undefined;
+    return Promise.all(
+      candidates.map((one) => (inherited && !passes(one) ? null : select(one, moment))),
+    );
+  };
+  const terms = [code, match, min, max, through, reader.period.knownAt];
+  if (inherited) terms.push(JSON.stringify(inherited));
   return {
     source: { ...source, query: { ...source.query, knownAt: reader.period.knownAt } },
-    terms: [code, match, min, max, through, reader.period.knownAt].map((term) => `${term ?? ""}`),
-    select: (candidates: Candidate[], moment: bigint) =>
-      Promise.all(candidates.map((one) => select(one, moment))),
+    terms: terms.map((term) => `${term ?? ""}`),
+    select: selectAll,
   };
 }

@@ -90,6 +90,22 @@ export async function readPage<T>(
   });
 }
 
+/** All replies to a query. Each next request goes out first, so that the ledger works on it meanwhile. */
+export async function* pagesAhead(
+  channel: Pick<ReadChannel, "read">,
+  query: Query,
+): AsyncGenerator<Page> {
+  let page = await channel.read(query);
+  while (page.more) {
+    const next = channel.read({ ...query, ...page.next });
+    // The caller may stop before it waits for this.
+    next.catch(() => {});
+    yield page;
+    page = await next;
+  }
+  yield page;
+}
+
 export function pagesOf<T>(channel: ReadChannel, open: OpenSource<T>): List<T> {
   return listOf((options) => readPage(channel, open, options));
 }

@@ -58,7 +58,7 @@ const forms = {
   generalLedger: form("the filter", ...periodFields, "account", "currency"),
   findEntries: form("the search", ...entryFilter, "text", "amount"),
   findAccounts: form("the search", "under", "tags", "text"),
-  balances: form("the search", "match", "tags", "min", "max", "through", "knownAt"),
+  balances: form("the search", "match", "tags", "accountTags", "min", "max", "through", "knownAt"),
 };
 
 export type ReadMethod = keyof typeof forms;

@@ -2,8 +2,10 @@
 import { isObject } from "../../protocol/books/chart.ts";
 import type { AccountType } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { flagOf, integerOf, malformed, nameOf, tagTexts, tooLarge } from "../input.ts";
+import { flagOf, integerOf, malformed, nameOf, tagPairs, tagTexts, tooLarge } from "../input.ts";
+import { askedTags } from "../reads/asked-tags.ts";
 import { checkOf, listChanged } from "../reads/cursor.ts";
+import { selectionOf } from "../reads/selection.ts";
 import { periodFields, periodOf } from "../reads/totals.ts";
 import type { ReportKind, ReportOptions } from "../types.ts";
 import { monthsIn } from "./fiscal-year.ts";
@@ -25,7 +27,8 @@ export const reportTypes: Readonly<Record<ReportKind, readonly AccountType[]>> =
 export const reportFields = [
   ...periodFields,
   ...["under", "depth", "columns", "previousYear", "excludeTags", "hideZeros"],
-  ...["titles", "otherCurrencies", "limit", "after"],
+  ...["match", "accountTags", "tags", "by"],
+  ...["titles", "otherCurrencies", "limit", "after", "onProgress"],
 ];
 
 export type Question = Readonly<ReturnType<typeof questionOf>>;
@@ -34,6 +37,10 @@ export function questionOf(kind: ReportKind, code: string, options: ReportOption
   checkWord("the kind", kind, reportTypes);
   const { under, depth, columns, titles, otherCurrencies = true, limit, after } = options;
   if (columns !== undefined) checkWord("columns", columns, monthsIn);
+  const { match, onProgress } = options;
+  if (onProgress !== undefined && typeof onProgress !== "function")
+    throw malformed("onProgress", "a function", onProgress);
+  const by = options.by === undefined ? undefined : divisionOf(options.by);
   return {
     kind,
     code,
@@ -46,6 +53,11 @@ export function questionOf(kind: ReportKind, code: string, options: ReportOption
     previousYear: flagOf("previousYear", options.previousYear),
     excluded: excludedOf(options.excludeTags),
     hideZeros: flagOf("hideZeros", options.hideZeros),
+    match: match === undefined ? undefined : selectionOf("match", match).text,
+    accountTags: askedTags("accountTags", options.accountTags, by?.["accountTag"]),
+    entryTags: askedTags("tags", options.tags, by?.["tag"]),
+    by,
+    onProgress,
     titles: titles === undefined ? undefined : flagOf("titles", titles),
     otherCurrencies: flagOf("otherCurrencies", otherCurrencies),
     limit: limit === undefined ? undefined : integerOf("limit", limit, reportLimits.pageRows),
@@ -56,6 +68,15 @@ export function questionOf(kind: ReportKind, code: string, options: ReportOption
 function checkWord(what: string, word: string, table: object): void {
   const words = Object.keys(table);
   if (!words.includes(word)) throw malformed(what, `one of ${words.join(", ")}`, word);
+}
+
+/** It has one field, with the name of a tag. */
+function divisionOf(by: unknown): Record<string, string> {
+  const [first, second] = Object.entries(isObject(by) ? by : {}).filter(([, name]) => name != null);
+  const [field = "", name] = first ?? [];
+  if (second !== undefined || !["tag", "accountTag"].includes(field) || typeof name !== "string")
+    throw malformed("by", 'either { tag: "NAME" } or { accountTag: "NAME" }', by);
+  return { [field]: tagPairs({ [name]: "" })[0]! };
 }
 
 /** The texts of the tags, sorted. */
@@ -79,7 +100,7 @@ interface Place {
 }
 
 /** As in ../reads/cursor.ts, it ends with a check of its question and one of its history. */
-const cursorPattern = /^(\d{1,19})\.([\w-]{1,300})\.([\da-f]{24})$/;
+const cursorPattern = /^(\d{1,19})\.([\w-]{1,1700})\.([\da-f]{24})$/;
 
 function parseCursor(after: unknown): Place & { checks: string } {
   const [, knownAt, key, checks] = (typeof after === "string" && cursorPattern.exec(after)) || [];
@@ -91,7 +112,7 @@ const placeText = ({ knownAt, key }: Place): string =>
   `${knownAt}.${Buffer.from(key).toString("base64url")}`;
 
 function questionCheck(question: Question, book: string, place: Place): string {
-  const { knownAt, titles, otherCurrencies, limit, after, ...decisive } = question;
+  const { knownAt, titles, otherCurrencies, limit, after, onProgress, ...decisive } = question;
   return checkOf([placeText(place), book, decisive]);
 }
 

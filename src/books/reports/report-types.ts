@@ -8,8 +8,10 @@ import type {
   GroupName,
   Moment,
   Money,
+  NamePattern,
   Names,
   Side,
+  Tags,
 } from "../../protocol/books/values.ts";
 
 export interface Period {
@@ -31,6 +33,14 @@ export type ReportKind = "trial-balance" | "balance-sheet" | "income";
 export interface ReportOptions<N extends Names = Names> extends Period {
   /** Only this name and those below it. */
   under?: GroupName<N>;
+  /** Only the accounts of this name or pattern, such as `"loans:*:principal"`, and those below them. */
+  match?: NamePattern<N>;
+  /** Only accounts with all of these tags at `knownAt`. One that lacks a tag takes it from the nearest name above. */
+  accountTags?: Tags | undefined;
+  /** Only entries with all of these tags. A reversal or settlement that lacks one takes it from the entry that it follows. */
+  tags?: Tags | undefined;
+  /** Divides each row by this tag of entries or of accounts. Tags are inherited as in `tags` and `accountTags`. */
+  by?: { tag: string; accountTag?: never } | { accountTag: string; tag?: never } | undefined;
   /** Sums all names with the same first so many parts. */
   depth?: number | undefined;
   /** Divides the period into up to 120 columns. Quarters and years are fiscal. Default period: the fiscal year so far. */
@@ -47,6 +57,8 @@ export interface ReportOptions<N extends Names = Names> extends Period {
   otherCurrencies?: boolean | undefined;
   /** Stops the work. The call then rejects with the signal's reason. */
   signal?: AbortSignal | undefined;
+  /** Called after every few thousand accounts or entries, with their number so far, and the date of the last entry. */
+  onProgress?: ((progress: { scanned: number; reached?: Day }) => void) | undefined;
   /** 1 to 10,000 rows. Default: all. Totals always cover all rows, so each page reads all accounts. */
   limit?: number | undefined;
   /** The `next` of the page before, with the same other arguments. */
@@ -72,6 +84,8 @@ export interface Row<N extends Names = Names> extends Total<N> {
   account: AccountName<N>;
   /** The present one, whatever `knownAt` is. */
   title?: string;
+  /** Only with `by`: the tag's value, or `null` for what has no such tag. */
+  dimension?: string | null;
 }
 
 export interface Earnings<N extends Names = Names> {

@@ -11,6 +11,7 @@ import { momentText } from "../../protocol/books/texts.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
 import { isUnder } from "../input.ts";
 import { listChanged } from "../reads/cursor.ts";
+import { selectionOf } from "../reads/selection.ts";
 import { checkBranch } from "../reads/totals.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { Calls } from "../transport/open-calls.ts";
@@ -24,14 +25,14 @@ import {
   reportLimits,
   reportTypes,
 } from "./question.ts";
+import { turnRows } from "./row-window.ts";
+import { Scope } from "./scope.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Tally } from "./tally.ts";
 import { addTitles } from "./titles.ts";
 
 /** A row may have 240 amounts, or a title of 32 KiB. */
 const streamRows = 256;
-/** Other work gets its turn after so many rows. */
-const turnRows = 4096;
 /** If the chart spells out no more names, their titles are read before it is known which have a row. */
 const earlyTitlesMax = 32;
 
@@ -48,13 +49,14 @@ export async function streamReport(
   question: Question,
   later?: Calls,
 ): Promise<ReportStream> {
-  const { code, under, after, limit } = question;
+  const { code, under, match, after, limit } = question;
   let history = (after ?? limit) === undefined ? "" : await channel.historyName();
   await channel.withChart((chart) => chart.currency(code));
   await checkBranch(channel, under);
+  if (match !== undefined) await selectionOf("match", match).check(channel);
   checkCursor(question, channel.book, history);
   const assumed = channel.chart!;
-  const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt);
+  const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt, question.onProgress);
   let pass = await firstPass(snapshot, assumed, question);
   const { moment, chart } = await snapshot.fixed;
   if (after !== undefined && isLater(after.knownAt, moment)) throw listChanged();
@@ -118,7 +120,9 @@ async function firstPass(snapshot: Snapshot, chart: KnownChart, question: Questi
     const { fiscalYearStart } = chart.rules.chart;
     layout = layoutOf(question, last instanceof Promise ? await last : last, fiscalYearStart);
   }
-  const tally = new Tally(snapshot, chart, question, layout, after?.key ?? "");
+  const scope = new Scope(snapshot, chart.rules.chart, question);
+  if (question.accountTags !== undefined) await scope.readTags();
+  const tally = new Tally(snapshot, chart, question, scope, layout, after?.key ?? "");
   const [titles, otherCurrencies] = await Promise.all([
     addTitles(snapshot.channel, likelyRows(chart, question), new Map()),
     question.otherCurrencies && tally.otherCurrencies(),

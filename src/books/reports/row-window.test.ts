@@ -35,3 +35,14 @@ test("windows of any size give each row once, complete and in order", () => {
   }
   expect(windows).toBeGreaterThan(300);
 });
+
+test("a window that is compacted holds its rows in one pass, however often they are added to", async () => {
+  const window = new RowWindow("", { runAmounts: 10, blockCharacters: 50, bytes: 2000 });
+  const keys = Array.from({ length: 40 }, (_, at) => String(100 + at));
+  for (let round = 0; round < 200; round += 1) {
+    for (const key of keys) window.add(key, 0, 1n);
+    await window.compact();
+  }
+  expect(window.end).toBeUndefined();
+  expect([...window.rows()]).toEqual(keys.map((key) => [key, new Map([[0, 200n]])]));
+});

@@ -10,6 +10,7 @@
  * - Every key from `from` up to, but without, `end` has everything that was added to it.
  * - The least key is never given up, so each window makes progress.
  */
+import { setImmediate } from "node:timers/promises";
 
 export interface WindowBudgets {
   /** Amounts in the map. Sorting them blocks the thread for some milliseconds. */
@@ -37,6 +38,40 @@ interface Block {
   readonly bytes: Buffer;
 }
 
+/** Other work gets its turn after so many rows. */
+export const turnRows = 4096;
+/** Runs are merged once the new ones have this share of the budget. */
+const looseShare = 1 / 16;
+
+class RunWriter {
+  bytes = 0;
+  private readonly run: Block[] = [];
+  private firstKey = "";
+  private text = "";
+
+  constructor(private readonly blockCharacters: number) {}
+
+  /** In the order of their keys. */
+  add([key, amounts]: KeyedAmounts): void {
+    if (this.text === "") this.firstKey = key;
+    this.text += this.text === "" ? key : `\n${key}`;
+    for (const [slot, units] of amounts) this.text += `\t${slot}\t${units}`;
+    if (this.text.length >= this.blockCharacters) this.endBlock();
+  }
+
+  finish(): Block[] {
+    if (this.text !== "") this.endBlock();
+    return this.run;
+  }
+
+  private endBlock(): void {
+    const bytes = Buffer.from(this.text);
+    this.run.push({ firstKey: this.firstKey, bytes });
+    this.bytes += bytes.length;
+    this.text = "";
+  }
+}
+
 export class RowWindow {
   /** Where the next window begins. Undefined if this one has all the rest. */
   end: string | undefined;
@@ -44,6 +79,9 @@ export class RowWindow {
   private recentAmounts = 0;
   private readonly runs = new Set<Block[]>();
   private bytes = 0;
+  /** Those that `compact` has left, and those that were written since. */
+  private compactBytes = 0;
+  private looseBytes = 0;
 
   constructor(
     private readonly from: string,
@@ -60,6 +98,28 @@ export class RowWindow {
     if (this.recentAmounts < this.budgets.runAmounts) return;
     this.writeRun();
     this.shrink();
+  }
+
+  /**
+   * For a caller that adds to the same keys again and again, so that each may be in every run. It merges the runs whenever
+   * they have doubled, and so keeps their size in proportion to the rows. Nothing may be added meanwhile.
+   */
+  async compact(): Promise<void> {
+    if (this.looseBytes <= Math.max(this.compactBytes, looseShare * this.budgets.bytes)) return;
+    const writer = new RunWriter(this.budgets.blockCharacters);
+    const lists = Array.from(this.runs, (run) => rowsOfRun(drained(run)));
+    let count = 0;
+    for (const row of mergedAll(lists)) {
+      if (this.isBeyond(row[0])) break;
+      writer.add(row);
+      count += 1;
+      if (count % turnRows === 0) await setImmediate();
+    }
+    this.runs.clear();
+    this.bytes = 0;
+    this.addRun(writer);
+    this.compactBytes = writer.bytes;
+    this.looseBytes = 0;
   }
 
   /** By key. It can be called again. */
@@ -85,24 +145,18 @@ export class RowWindow {
   }
 
   private writeRun(): void {
-    const run: Block[] = [];
-    let firstKey = "";
-    let text = "";
-    let left = this.recent.size;
-    for (const [key, amounts] of this.recentRows()) {
-      if (text === "") firstKey = key;
-      text += text === "" ? key : `\n${key}`;
-      for (const [slot, units] of amounts) text += `\t${slot}\t${units}`;
-      left -= 1;
-      if (text.length < this.budgets.blockCharacters && left > 0) continue;
-      const bytes = Buffer.from(text);
-      run.push({ firstKey, bytes });
-      this.bytes += bytes.length;
-      text = "";
-    }
-    this.runs.add(run);
+    const writer = new RunWriter(this.budgets.blockCharacters);
+    for (const row of this.recentRows()) writer.add(row);
+    this.addRun(writer);
+    this.looseBytes += writer.bytes;
     this.recent.clear();
     this.recentAmounts = 0;
+  }
+
+  private addRun(writer: RunWriter): void {
+    const run = writer.finish();
+    if (run.length > 0) this.runs.add(run);
+    this.bytes += writer.bytes;
   }
 
   private shrink(): void {
@@ -125,7 +179,12 @@ function addTo(amounts: Amounts, slot: number, units: bigint): void {
 
 type Rows = Generator<KeyedAmounts, undefined>;
 
-function* rowsOfRun(run: readonly Block[]): Rows {
+/** Lets go of each block that it has given. */
+function* drained(run: Block[]): Generator<Block> {
+  for (run.reverse(); run.length > 0;) yield run.pop()!;
+}
+
+function* rowsOfRun(run: Iterable<Block>): Rows {
   for (const { bytes } of run) {
     for (const line of bytes.toString().split("\n")) {
       const cells = line.split("\t");

@@ -1,13 +1,15 @@
 /**
  * One pass of a report over the ledger. Its period, each column, and the earlier years of a balance sheet are a *span*
- * each: one list of the ledger's totals, which add up to the span's own totals and to the rows of a window.
+ * each: one list of the ledger's totals, which add up to the span's own totals and to the rows of a window. Totals know
+ * nothing of the tags of entries, so a report that asks about those adds up the entries instead, once for all spans.
  *
  * Invariants:
  * - All spans are read at one moment.
+ * - Each amount goes to exactly one dimension, so the rows of all dimensions add up to those of the undivided report.
  * - An excluded entry is taken out of every span in the same way, so all figures are as if it had never been posted. Its
  *   reversals go with it: alone, that of a closing entry would double the year's profit.
  */
-import { readEntry } from "../../protocol/books/decode.ts";
+import type { BareEntry } from "../../protocol/books/decode.ts";
 import {
   type AccountType,
   accountTypes,
@@ -15,11 +17,11 @@ import {
   dayOfEpoch,
   ItemKind,
 } from "../../protocol/books/format.ts";
-import { sumsTag } from "../../protocol/books/items.ts";
-import { type Currency, dayMs, moneyText, pairOf } from "../../protocol/books/texts.ts";
-import type { Day, Entry, Money } from "../../protocol/books/values.ts";
+import { type Currency, dayMs, moneyText } from "../../protocol/books/texts.ts";
+import type { Day, Money } from "../../protocol/books/values.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
-import { type Branch, branchesOf } from "../reads/branches.ts";
+import type { Dimension } from "../reads/asked-tags.ts";
+import type { Branch } from "../reads/branches.ts";
 import {
   addSum,
   forEachIn,
@@ -30,14 +32,16 @@ import {
   visitPage,
   zeroSum,
 } from "../reads/totals.ts";
-import { itemsOf, lookUpAll, type Page } from "../transport/channel.ts";
+import { lookUpAll } from "../transport/channel.ts";
 import type { Earnings, ReportSummary, Row, Total } from "../types.ts";
 import { yearStartOf } from "./fiscal-year.ts";
 import { type Layout, lastDayOf } from "./layout.ts";
-import { postingsOf, unitsOf } from "./postings.ts";
 import { type Question, reportTypes } from "./question.ts";
+import { partsOfKey, rowKey } from "./row-key.ts";
 import { type Amounts, type KeyedAmounts, RowWindow } from "./row-window.ts";
+import type { Scope } from "./scope.ts";
 import type { Snapshot } from "./snapshot.ts";
+import { TaggedEntries } from "./tagged-entries.ts";
 
 /** The amounts of a row. That of a column is debits less credits, as is `opening`. */
 const Slot = { opening: 0, debits: 1, credits: 2, columns: 3 } as const;
@@ -76,7 +80,6 @@ export class Tally {
   private readonly columns: readonly Span[];
   /** The span of the report's earnings: its period, or the fiscal year of a balance sheet. */
   private earning: Span;
-  private readonly branches: readonly Branch[];
   private excludedEntries = 0;
 
   /** @param fromKey - Of the window's first row. */
@@ -84,10 +87,11 @@ export class Tally {
     private readonly snapshot: Snapshot,
     private readonly chart: KnownChart,
     private readonly question: Question,
+    private readonly scope: Scope,
     private readonly layout: Layout,
     fromKey: string,
   ) {
-    const { kind, code, under } = question;
+    const { kind, code } = question;
     this.window = new RowWindow(fromKey);
     this.currency = chart.currency(code);
     this.types = reportTypes[kind];
@@ -97,26 +101,36 @@ export class Tally {
       const start = kind === "balance-sheet" ? this.yearStartOf(through) : from;
       return new Span(start, through, Slot.columns + at);
     });
-    // The other kinds need all types, because they show the net income.
-    this.branches = kind === "income" ? this.earningBranches() : [{ name: under, exact: false }];
   }
 
   /** For the rows beyond this one's window, if there are any. */
   following(): Tally | undefined {
-    const { snapshot, chart, question, layout, window } = this;
+    const { snapshot, chart, question, scope, layout, window } = this;
     if (window.end === undefined) return undefined;
-    return new Tally(snapshot, chart, question, layout, window.end);
+    return new Tally(snapshot, chart, question, scope, layout, window.end);
   }
 
   async read(): Promise<void> {
-    const { kind, depth, excluded } = this.question;
-    await Promise.all([
-      this.inBatches([this.period, ...this.columns], (span) =>
-        this.readSpan(span, this.branches, depth),
-      ),
-      kind === "balance-sheet" && this.readFiscalYear(),
-    ]);
-    for (const tag of excluded) await this.exclude(tag);
+    const { snapshot, scope, currency } = this;
+    const { kind, depth, excluded, entryTags } = this.question;
+    const entries = new TaggedEntries(snapshot, currency.number, entryTags);
+    if (entryTags === undefined) {
+      await Promise.all([
+        this.inBatches([this.period, ...this.columns], (span) =>
+          this.readSpan(span, scope.branches, depth),
+        ),
+        kind === "balance-sheet" &&
+          this.withFiscalYear((span) => this.readSpan(span, scope.earningBranches(), 1)),
+      ]);
+    } else {
+      if (kind === "balance-sheet") await this.withFiscalYear(() => {});
+      // Lists of several branches would read an entry once for each.
+      const text = scope.branches.length === 1 ? scope.branches[0]!.name : scope.root;
+      await this.addEntries(entries, entries.candidates(text, this.period.days.through), 1n);
+    }
+    if (excluded.length === 0) return;
+    const leftOut = entries.excluded(scope.root, excluded);
+    this.excludedEntries = await this.addEntries(entries, leftOut, -1n);
   }
 
   async otherCurrencies(): Promise<string[]> {
@@ -157,47 +171,52 @@ export class Tally {
 
   rowOf([key, amounts]: KeyedAmounts): Row {
     const nets = this.columns.map(({ slot }) => amounts.get(slot!) ?? 0n);
-    const type = this.types[Number(key.at(-1))]!;
-    return { account: key.slice(0, -2), ...this.totalOf(type, sumIn(amounts), nets) };
+    const { account, rank, dimension } = partsOfKey(key);
+    const row: Row = { account, ...this.totalOf(this.types[rank]!, sumIn(amounts), nets) };
+    if (this.question.by !== undefined) row.dimension = dimension;
+    return row;
   }
 
   private yearStartOf(day: Day): Day {
     return yearStartOf(day, this.chart.rules.chart.fiscalYearStart);
   }
 
-  private earningBranches(): Branch[] {
-    return branchesOf(this.chart.rules.chart, reportTypes.income, this.question.under);
-  }
-
   /** @param read - Takes a list for each branch. */
   private inBatches<T, R>(items: readonly T[], read: (item: T) => Promise<R>): Promise<R[]> {
-    return lookUpAll(items, read, Math.ceil(listsMax / Math.max(1, this.branches.length)));
+    return lookUpAll(items, read, Math.ceil(listsMax / Math.max(1, this.scope.branches.length)));
   }
 
   private readSpan(span: Span, branches: readonly Branch[], depth?: number): Promise<void> {
-    const tags = depth === undefined ? [] : [sumsTag + depth];
-    const query = { ...span.days, currency: this.currency.number, tags };
-    return forEachIn(this.snapshot, branches, query, (name, type, words, at) =>
-      this.add(span, name, type, sumAt(words, at)),
-    );
+    const query = { ...span.days, currency: this.currency.number, tags: this.scope.sumsTo(depth) };
+    return forEachIn(this.snapshot, branches, query, (name, type, words, at) => {
+      const dimension = this.scope.dimensionOf(name);
+      if (dimension !== undefined)
+        this.add(span, this.keyOf(name, type, dimension), type, sumAt(words, at));
+    });
   }
 
-  private async readFiscalYear(): Promise<void> {
+  /** Makes the fiscal year the span of the earnings. */
+  private async withFiscalYear(read: (span: Span) => Promise<void> | void): Promise<void> {
     const { through } = this.layout;
     const last = lastDayOf(through, this.snapshot);
     // Any `await` would make the read miss the first request.
     const start = this.yearStartOf(last instanceof Promise ? await last : last);
     this.earning = new Span(start, through);
-    await this.readSpan(this.earning, this.earningBranches(), 1);
+    await read(this.earning);
   }
 
-  private add({ totals, slot }: Span, name: string, type: AccountType, sum: Sum): void {
-    addSum(totals.get(type)!, sum);
+  /** Undefined if the report has no rows of this type. */
+  private keyOf(name: string, type: AccountType, dimension: Dimension): string | undefined {
     const rank = this.types.indexOf(type);
-    if (slot === undefined || rank < 0) return;
-    const { depth } = this.question;
-    // No name has a control character, so these keys sort by name and then by type.
-    const key = `${depth === undefined ? name : name.split(":", depth).join(":")}\0${rank}`;
+    if (rank < 0) return undefined;
+    const { depth, by } = this.question;
+    const account = depth === undefined ? name : name.split(":", depth).join(":");
+    return rowKey(account, rank, by && dimension);
+  }
+
+  private add({ totals, slot }: Span, key: string | undefined, type: AccountType, sum: Sum): void {
+    addSum(totals.get(type)!, sum);
+    if (slot === undefined || key === undefined) return;
     if (slot >= Slot.columns) {
       this.window.add(key, slot, this.netOf(sum));
     } else {
@@ -207,70 +226,69 @@ export class Tally {
     }
   }
 
-  /** An entry with several of the tags is taken out with the first. A later one may have a reversal in the period. */
-  private async exclude(tag: string): Promise<void> {
-    const { under: text, excluded } = this.question;
-    const pairs = excluded.map(pairOf);
-    const firstTagOf = ({ tags }: Entry): string | undefined =>
-      excluded[pairs.findIndex(([name, value]) => tags?.[name] === value)];
-    const query = { kind: ItemKind.listEntries, through: dayMax, text, tags: [tag], limit: 1000 };
-    for (let position = {}, more = true; more;) {
-      const page = await this.snapshot.read({ ...query, ...position });
-      let entries = this.entriesIn(page).filter((entry) => firstTagOf(entry) === tag);
-      while (entries.length > 0) {
-        for (const entry of entries) this.takeOut(entry);
-        entries = (await this.reversalsOf(entries)).filter((entry) => !firstTagOf(entry));
+  /** Returns how many of them count: those that pass the filters, and post up to the period's end. */
+  private async addEntries(
+    tagged: TaggedEntries,
+    lists: AsyncIterable<BareEntry[]>,
+    sign: bigint,
+  ): Promise<number> {
+    const spans = [...new Set([this.period, this.earning, ...this.columns])];
+    let count = 0;
+    for await (const entries of lists) {
+      const dimensions = await tagged.dimensionsOf(entries);
+      for (const [at, entry] of entries.entries()) {
+        const dimension = dimensions[at];
+        if (dimension === undefined || entry.day > this.period.days.through) continue;
+        if (this.addEntry(spans, entry, dimension, sign)) count += 1;
       }
-      ({ next: position, more } = page);
+      await this.window.compact();
     }
+    return count;
   }
 
-  private entriesIn(page: Page): Entry[] {
-    return itemsOf(page, (reader) => readEntry(reader, this.snapshot.channel.chart!));
-  }
-
-  private async reversalsOf(entries: readonly Entry[]): Promise<Entry[]> {
-    const keys = entries.flatMap(({ hold, followers }) => (hold === undefined ? followers : []));
-    const found = await this.inBatches(keys, async (text) =>
-      this.entriesIn(await this.snapshot.read({ kind: ItemKind.readEntry, text })),
-    );
-    return found.flat();
-  }
-
-  private takeOut(entry: Entry): void {
-    const day = dayNumber(entry.date);
-    if (day > this.period.days.through) return;
-    const postings = postingsOf(entry, this.question.under, this.currency.code);
-    if (postings.length > 0) this.excludedEntries += 1;
-    const spans = new Set([this.period, this.earning, ...this.columns]);
-    for (const { account, side, amount } of postings) {
-      const { type } = this.snapshot.channel.chart!.rules.of(account)!;
-      const [debits, credits] = side === "debit" ? [-unitsOf(amount), 0n] : [0n, -unitsOf(amount)];
-      const before = { opening: debits - credits, debits: 0n, credits: 0n };
-      const within = { opening: 0n, debits, credits };
+  /** Returns whether it has posted to an account that the report covers. */
+  private addEntry(spans: Span[], entry: BareEntry, ofEntry: Dimension, sign: bigint): boolean {
+    const { rules } = this.snapshot.channel.chart!;
+    const isIncome = this.question.kind === "income";
+    const { day } = entry;
+    let isCovered = false;
+    for (const move of entry.posted) {
+      const ofAccount = this.scope.dimensionOf(move.account);
+      if (ofAccount === undefined) continue;
+      isCovered = true;
+      const { type } = rules.of(move.account)!;
+      const key = this.keyOf(move.account, type, ofEntry ?? ofAccount);
+      if (isIncome && key === undefined) continue;
+      const [debits, credits] = [sign * move.debits, sign * move.credits];
       for (const span of spans) {
         const { from, through } = span.days;
-        if (day <= through) this.add(span, account, type, day < from ? before : within);
+        if (day > through) continue;
+        if (day >= from) this.add(span, key, type, { opening: 0n, debits, credits });
+        // The columns of an income statement show nothing from before their days.
+        else if (!isIncome || span === this.period)
+          this.add(span, key, type, { opening: debits - credits, debits: 0n, credits: 0n });
       }
     }
+    return isCovered;
   }
 
   /** One short page nearly always decides. Only a large book without totals of groups needs more. */
   private async hasPostingsIn({ number }: Currency): Promise<boolean> {
-    const { kind, under } = this.question;
+    const { scope } = this;
     const { days } = this.period;
-    const from = kind === "income" ? days.from : 0;
-    const query = { ...days, from, currency: number, tags: [`${sumsTag}1`] };
+    const from = this.question.kind === "income" ? days.from : 0;
+    const query = { ...days, from, currency: number, tags: scope.sumsTo(1) };
     let found = false;
-    const visit: Visit = (_name, type, words, at) => {
+    const visit: Visit = (name, type, words, at) => {
       const { debits, credits } = sumAt(words, at);
-      found ||= this.types.includes(type) && debits + credits > 0n;
+      const hasPostings = this.types.includes(type) && debits + credits > 0n;
+      found ||= hasPostings && scope.dimensionOf(name) !== undefined;
     };
-    const probe = { ...query, kind: ItemKind.listTotals, text: under, limit: probeItems };
+    const probe = { ...query, kind: ItemKind.listTotals, text: scope.root, limit: probeItems };
     const page = await this.snapshot.read(probe);
-    visitPage(page, under, visit);
+    visitPage(page, scope.root, visit);
     if (page.more && !found)
-      await forEachIn(this.snapshot, this.branches, query, visit, () => found);
+      await forEachIn(this.snapshot, scope.branches, query, visit, () => found);
     return found;
   }
 

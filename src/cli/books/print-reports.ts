@@ -116,7 +116,7 @@ async function* reportTable(report: ReportStream): AsyncGenerator<string> {
 function screenSheet(report: ReportStream): Sheet<ReportPart> {
   const labels = labelsOf(report);
   const periods = report.columns?.filter(({ previousYear }) => !previousYear).length;
-  const fields: Exclude<keyof Row, "amounts">[] = labels.length === 0 ? [...movements] : [];
+  const fields: Exclude<keyof Row, "amounts" | "dimension">[] = labels.length === 0 ? [...movements] : [];
   if (report.kind === "income" && periods !== 1) fields.push("amount");
   const figuresOf = (line: ReportLine): string[] => [
     ...labels.map((_, at) => figureIfAny(line.amounts?.[at])),

@@ -11,6 +11,7 @@ import {
   growsByDebit,
   jsonDepthMax,
   leftMark,
+  linkFlags,
   Outcome,
   posterVerified,
   RecordKind,
@@ -129,17 +130,19 @@ function dataOf(text: string): unknown {
   }
 }
 
+function tagTextsOf({ memory, tags, tagsAt }: EntryView): string[] {
+  const texts: string[] = [];
+  for (let at = tagsAt; texts.length < tags; at += textWords(memory.words, at))
+    texts.push(textAt(memory, at));
+  return texts;
+}
+
 /** Adds the optional fields of the entry in the view. */
 function addDetails(entry: NewEntry, names: readonly string[], chart: Currencies): void {
   const { memory } = view;
   const { words } = memory;
   if (words[view.memoAt] !== 0) entry.memo = textAt(memory, view.memoAt);
-  if (view.tags > 0) {
-    const texts: string[] = [];
-    for (let at = view.tagsAt; texts.length < view.tags; at += textWords(words, at))
-      texts.push(textAt(memory, at));
-    entry.tags = tagsFrom(texts);
-  }
+  if (view.tags > 0) entry.tags = tagsFrom(tagTextsOf(view));
   if (words[view.dataAt] !== 0) entry.data = dataOf(textAt(memory, view.dataAt));
   if (view.has(EntryFlag.hold))
     entry.hold = words[view.secondsAt] === 0 ? {} : { seconds: words[view.secondsAt] };
@@ -312,6 +315,68 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
   }
   checkReply(reader.sound);
   return entry;
+}
+
+/** All that sums need of an entry. */
+export interface BareEntry {
+  readonly key: string;
+  readonly day: number;
+  /** Their texts. */
+  readonly tags: readonly string[];
+  /** The key of the entry that it settles or reverses. */
+  readonly follows: string | undefined;
+  readonly isReversal: boolean;
+  readonly followers: readonly string[];
+  /** One for each account of its lines in the currency. Holds and their adjustments post nothing. */
+  readonly posted: readonly AccountMove[];
+}
+
+export interface AccountMove {
+  readonly account: string;
+  debits: bigint;
+  credits: bigint;
+}
+
+/** Reads what `readEntry` does. It is several times as fast, because it writes no amount or time as text. */
+export function readBareEntry(reader: WordReader, currency: number): BareEntry {
+  const { memory } = reader;
+  const at = skipRecord(reader);
+  checkReply(view.openRecord(memory, at));
+  const followers: string[] = [];
+  for (let outcome = reader.word(leftMark); outcome !== 0; outcome = reader.word(leftMark)) {
+    if (outcome === leftMark) reader.skip(4 * view.moves.lines);
+    else followers.push(textAt(memory, reader.text(bookLimits.keyBytes)));
+  }
+  checkReply(reader.sound);
+  // An expiry has no key.
+  if (followers.at(-1) === "") followers.pop();
+  return {
+    key: textAt(memory, view.keyAt),
+    day: memory.words[at + head.day]!,
+    tags: tagTextsOf(view),
+    follows: view.has(linkFlags) ? textAt(memory, view.linkAt) : undefined,
+    isReversal: view.has(EntryFlag.reverses),
+    followers,
+    posted: view.has(EntryFlag.hold) || view.onlyAdjusts ? [] : postedBy(view.moves, currency),
+  };
+}
+
+function postedBy(moves: Movements, currency: number): AccountMove[] {
+  const { memory } = moves;
+  const posted: AccountMove[] = [];
+  const byPlace: AccountMove[] = new Array(moves.accounts);
+  const add = (place: number): AccountMove => {
+    byPlace[place] = { account: textAt(memory, moves.nameAt(place)), debits: 0n, credits: 0n };
+    posted.push(byPlace[place]);
+    return byPlace[place];
+  };
+  for (let line = 0; line < moves.lines; line += 1) {
+    if (moves.currency(moves.debit(line)) !== currency) continue;
+    const units = unitsAt(memory.words, moves.amountAt(line));
+    (byPlace[moves.debit(line)] ?? add(moves.debit(line))).debits += units;
+    (byPlace[moves.credit(line)] ?? add(moves.credit(line))).credits += units;
+  }
+  return posted;
 }
 
 function readLeft(reader: WordReader, lines: readonly Line[], chart: Currencies): void {

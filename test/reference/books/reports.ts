@@ -57,6 +57,28 @@ export interface View {
   readonly without?: Record<string, string> | undefined;
 }
 
+/** Which part of a book a report shows, and how it divides its rows. */
+export interface Slice {
+  readonly match?: string;
+  readonly accountTags?: Record<string, string> | undefined;
+  readonly tags?: Record<string, string> | undefined;
+  readonly by?: { tag: string } | { accountTag: string } | undefined;
+}
+
+const fits = (name: string, pattern: string): boolean =>
+  pattern.split(":").every((part, at) => {
+    const own = name.split(":")[at];
+    return own !== undefined && (part === "*" || part === own);
+  });
+
+/** Its own, and those of the entries that it follows. */
+function tagsOfEntry({ entry, target }: Booked): Record<string, string> {
+  const own = entry.tags.map((tag) => [tag.split("\0", 1)[0], tag.slice(tag.indexOf("\0") + 1)]);
+  return { ...(target && tagsOfEntry(target)), ...Object.fromEntries(own) };
+}
+
+const compare = (a: string, b: string): number => +(a > b) - +(a < b);
+
 const signOf = (type: Rule["type"]): bigint => (type === "asset" || type === "expense" ? 1n : -1n);
 const net = (sides: readonly Side[]): bigint =>
   sum(sides.map(({ debit, credit }) => debit - credit));
@@ -253,8 +275,27 @@ export class Reports {
     });
   }
 
-  report(kind: keyof typeof reportTypes, under = "", depth = 10) {
-    const all = this.posted.filter(({ name }) => isUnder(name, under));
+  /** Its own at the view's moment, and those of the names above it. */
+  tagsOfAccount(name: string): Record<string, string> {
+    const above = name.includes(":") && this.tagsOfAccount(name.slice(0, name.lastIndexOf(":")));
+    const own = knownAt(this.view.moment, this.book.settings.get(name)).at(-1);
+    return { ...above, ...own?.settings.tags };
+  }
+
+  report(kind: keyof typeof reportTypes, under = "", depth = 10, slice: Slice = {}) {
+    const { match, accountTags, tags, by } = slice;
+    const all = this.posted
+      .filter(({ name }) => isUnder(name, under) && (match === undefined || fits(name, match)))
+      .filter(({ name }) => !accountTags || hasAll(this.tagsOfAccount(name), accountTags))
+      .filter(({ of }) => !tags || hasAll(tagsOfEntry(of), tags));
+    const dimensionOf = ({ of, name }: Side): string | null =>
+      (by && ("tag" in by ? tagsOfEntry(of)[by.tag] : this.tagsOfAccount(name)[by.accountTag])) ??
+      null;
+    const divided = (sides: Side[]) =>
+      groups(sides, dimensionOf).sort((a, b) => {
+        const [first, second] = [dimensionOf(a[0]!), dimensionOf(b[0]!)];
+        return first === null ? 1 : second === null ? -1 : compare(first, second);
+      });
     const within = (sides: Side[]) => sides.filter(({ of }) => of.day >= this.view.from);
     const ofType = (type: Rule["type"]) => all.filter((side) => side.type === type);
     const accountOf = ({ name }: Side) => name.split(":").slice(0, depth).join(":");
@@ -270,15 +311,18 @@ export class Reports {
     return {
       rows: reportTypes[kind]
         .flatMap((type) =>
-          groups(ofType(type), accountOf).map((sides) => ({
-            account: accountOf(sides[0]!),
-            ...row(type, sides),
-          })),
+          groups(ofType(type), accountOf)
+            .flatMap(divided)
+            .map((sides) => ({
+              account: accountOf(sides[0]!),
+              ...row(type, sides),
+              ...(by && { dimension: dimensionOf(sides[0]!) }),
+            })),
         )
         .filter(({ opening, debits, credits }) =>
           [opening, debits, credits].some((money) => money !== this.money(0n)),
         )
-        .sort((a, b) => +(a.account > b.account) - +(a.account < b.account)),
+        .sort((a, b) => compare(a.account, b.account)),
       totals: reportTypes[kind].map((type) => row(type, ofType(type))),
       netIncome: this.money(-net(kind === "balance-sheet" ? result : within(result))),
     };
