@@ -94,12 +94,18 @@ const details: Partial<Record<Action, Details>> = {
     text: "Without WORDS, it lists all accounts that were used or updated.",
     examples: ["receivable"],
   },
-  "trial-balance": { examples: ["--from=2026-03-01 --through=2026-03-31"] },
+  "trial-balance": {
+    examples: [
+      "--from=2026-03-01 --through=2026-03-31",
+      "--from=2026-03-01 --match='loans:*:principal' --account-tag=product=car",
+    ],
+  },
   "balance-sheet": { examples: ["--through=2026-03-31 --depth=2"] },
   income: {
     examples: [
       "--from=2026-01-01 --through=2026-03-31 --format=csv",
       "--per=month --previous-year",
+      "--from=2026-03-01 --depth=1 --by-tag=project",
       "--from=2024-01-01 --per=year --exclude-tag=kind=closing",
     ],
   },

@@ -35,12 +35,12 @@ export function periodOf(run: BookRun): Period {
   return { from: dayOption(run, "from"), through: dayOption(run, "through"), knownAt };
 }
 
-export function tagsOf(written: readonly string[]): Tags {
+export function tagsOf(written: readonly string[], option = "tag"): Tags {
   const tags = new Map<string, string>();
   for (const tag of written) {
     const end = tag.indexOf("=");
     if (end < 1 || tags.has(tag.slice(0, end))) {
-      throw new CommandError(`--tag must be NAME=VALUE, once for each name, not '${tag}'.`);
+      throw new CommandError(`--${option} must be NAME=VALUE, once for each name, not '${tag}'.`);
     }
     tags.set(tag.slice(0, end), tag.slice(end + 1));
   }

@@ -4,7 +4,7 @@ import type { Books } from "../../books/index.ts";
 import { requireValues } from "../../books/missing.ts";
 import { writeOutput } from "../../formats/output-file.ts";
 import { hledgerText } from "../../formats/sheets/hledger.ts";
-import { generalLedgerSheet, tagListsOf } from "../../formats/sheets/report-sheets.ts";
+import { byOf, generalLedgerSheet, tagListsOf } from "../../formats/sheets/report-sheets.ts";
 import * as sheets from "../../formats/sheets/sheets.ts";
 import {
   csvText,
@@ -18,7 +18,7 @@ import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { accountSheet, plainAmount, printScan } from "./find.ts";
 import { type BookRun, periodOf, tagsOf } from "./option-values.ts";
-import { postedIn, reportsIn, reportsText, statementText } from "./print-reports.ts";
+import { postedIn, reportsIn, reportsText, statementText, withProgress } from "./print-reports.ts";
 import type { Action } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
 
@@ -41,15 +41,20 @@ export async function printBooks(
 ): Promise<void> {
   const { books, chart, values, terminal } = run;
   const format = values.json ? "json" : values.format;
+  const textOf = <Item>(sheet: sheets.Sheet<Item>, items: sheets.Items<Item>) =>
+    format === "json" ? jsonText(items) : (format === "csv" ? csvText : tableText)(sheet, items);
   const print = <Item>(sheet: sheets.Sheet<Item>, items: sheets.Items<Item>): Promise<void> =>
-    write(
-      terminal,
-      format === "json" ? jsonText(items) : (format === "csv" ? csvText : tableText)(sheet, items),
-    );
+    write(terminal, textOf(sheet, items));
   const { side } = values;
   const period = periodOf(run);
   const at = { through: period.through, knownAt: period.knownAt };
-  const scope = { ...period, ...(name !== undefined && { under: name }), depth: values.depth };
+  const scope = {
+    ...period,
+    ...(name !== undefined && { under: name }),
+    ...(values.match !== undefined && { match: values.match }),
+    accountTags: tagsOf(values["account-tag"], "account-tag"),
+    depth: values.depth,
+  };
   const onAccount = (account?: string) => (account === undefined ? period : { ...period, account });
   const currencies =
     values.currency === undefined ? Object.keys(chart.currencies) : [values.currency];
@@ -57,7 +62,12 @@ export async function printBooks(
     case "export":
       return write(terminal, hledgerText(books, at), name);
     case "balances":
-      return print(sheets.postedSheet, postedIn(books, currencies, scope));
+      return withProgress(terminal, (watched, quiet) =>
+        write(
+          quiet,
+          textOf(sheets.postedSheet, postedIn(books, currencies, { ...scope, ...watched })),
+        ),
+      );
     case "balance":
       return print(
         sheets.availableSheet,
@@ -108,15 +118,20 @@ export async function printBooks(
       );
     }
     default: {
-      const reports = reportsIn(books, action, currencies, {
+      const options = {
         ...scope,
+        tags: tagsOf(values.tag),
+        by: byOf("--by-tag or --by-account-tag", values["by-tag"], values["by-account-tag"]),
         columns: values.per,
         previousYear: values["previous-year"],
         excludeTags: tagListsOf("--exclude-tag", values["exclude-tag"]),
         hideZeros: format === "table" && !values.zeros,
         titles: values.titles || undefined,
+      };
+      return withProgress(terminal, (watched, quiet) => {
+        const reports = reportsIn(books, action, currencies, { ...options, ...watched });
+        return write(quiet, reportsText(reports, options, format));
       });
-      return write(terminal, reportsText(reports, format));
     }
   }
 }

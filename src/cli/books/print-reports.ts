@@ -27,8 +27,11 @@ import {
   statementSheet,
   unitsOf,
 } from "../../formats/sheets/sheets.ts";
-import { csvText, jsonText } from "../../formats/sheets/text-forms.ts";
+import { csvText, jsonText, oneLine } from "../../formats/sheets/text-forms.ts";
 import { formatCount } from "../../formats/terminal/output.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { CommandError } from "../command-error.ts";
+import { Progress } from "../progress.ts";
 import type { BooksValues } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
 
@@ -37,6 +40,34 @@ type Format = BooksValues["format"];
 async function* joined<T>(first: readonly T[], others: AsyncIterable<T>): AsyncGenerator<T> {
   yield* first;
   yield* others;
+}
+
+/**
+ * Shows how far a long report has got, and lets Ctrl-C cancel it. A second one ends the process.
+ * @param print - Gets the report's options for that, and a terminal whose output replaces the note.
+ */
+export async function withProgress(
+  terminal: Terminal,
+  print: (options: ReportOptions, terminal: Terminal) => Promise<void>,
+): Promise<void> {
+  const progress = new Progress(terminal);
+  const stop = new AbortController();
+  const cancel = (): void => stop.abort(new CommandError("the report was cancelled."));
+  const onProgress: ReportOptions["onProgress"] = ({ scanned, reached }) => {
+    const extent = `${formatCount(scanned)} records${reached ? `, up to ${reached}` : ""}`;
+    progress.note(`read ${extent}; Ctrl-C cancels`);
+  };
+  const out = (text: string): void => {
+    progress.clear();
+    terminal.out(text);
+  };
+  process.once("SIGINT", cancel);
+  try {
+    await print({ signal: stop.signal, onProgress }, { ...terminal, out });
+  } finally {
+    process.off("SIGINT", cancel);
+    progress.clear();
+  }
 }
 
 /** One report for each currency that has rows, or else for the first. All show the same moment. */
@@ -71,6 +102,7 @@ export async function* postedIn(books: Books, codes: readonly string[], options:
 
 export async function* reportsText(
   reports: AsyncGenerator<ReportStream>,
+  asked: ReportOptions,
   format: Format,
 ): AsyncGenerator<string> {
   if (format === "json") {
@@ -87,8 +119,9 @@ export async function* reportsText(
   const first = await reports.next();
   if (first.done) return;
   const all = joined([first.value], reports);
-  if (format === "csv") return yield* csvText(reportSheet(first.value), partsOf(all));
-  for await (const report of all) yield* reportTable(report);
+  if (format === "csv")
+    return yield* csvText(reportSheet(first.value, asked.by !== undefined), partsOf(all));
+  for await (const report of all) yield* reportTable(report, asked);
   yield `known at ${first.value.knownAt}\n`;
 }
 
@@ -98,17 +131,34 @@ const headings: Record<ReportKind, string> = {
   income: "Income statement",
 };
 
-async function* reportTable(report: ReportStream): AsyncGenerator<string> {
+/** So that a printed part of the book does not pass for all of it. */
+function* filterLines({
+  match,
+  accountTags = {},
+  tags = {},
+  by,
+}: ReportOptions): Generator<string> {
+  if (match !== undefined) yield `Only accounts that match ${match}.`;
+  for (const [what, wanted] of Object.entries({ accounts: accountTags, entries: tags })) {
+    const pairs = Object.entries(wanted).map((pair) => pair.join("="));
+    if (pairs.length > 0) yield `Only ${what} with ${pairs.join(" and ")}.`;
+  }
+  if (by?.tag !== undefined) yield `Divided by the tag ${by.tag} of entries.`;
+  if (by?.accountTag !== undefined) yield `Divided by the tag ${by.accountTag} of accounts.`;
+}
+
+async function* reportTable(report: ReportStream, asked: ReportOptions): AsyncGenerator<string> {
   const { kind, currency, from, through, yearFrom, excludedEntries, otherCurrencies = [] } = report;
   const period = [from && `from ${from}`, through && `through ${through}`].filter(Boolean);
   yield `${headings[kind]} in ${currency}, ${period.join(" ") || "all dates"}\n`;
+  for (const line of filterLines(asked)) yield `${oneLine(line)}\n`;
   if (yearFrom !== undefined) yield `The fiscal year began on ${yearFrom}.\n`;
   if (excludedEntries !== undefined)
     yield `Entries left out by their tags: ${formatCount(excludedEntries)}.\n`;
   if (otherCurrencies.length > 0)
     yield `There are also amounts in ${otherCurrencies.join(", ")}; leave out --currency to see them.\n`;
   yield "\n";
-  yield* tableText(screenSheet(report), partsOf([report]), ["title"]);
+  yield* tableText(screenSheet(report), partsOf([report]), ["title", "dimension"]);
   yield "\n";
 }
 
@@ -116,7 +166,8 @@ async function* reportTable(report: ReportStream): AsyncGenerator<string> {
 function screenSheet(report: ReportStream): Sheet<ReportPart> {
   const labels = labelsOf(report);
   const periods = report.columns?.filter(({ previousYear }) => !previousYear).length;
-  const fields: Exclude<keyof Row, "amounts" | "dimension">[] = labels.length === 0 ? [...movements] : [];
+  const fields: Exclude<keyof Row, "amounts" | "dimension">[] =
+    labels.length === 0 ? [...movements] : [];
   if (report.kind === "income" && periods !== 1) fields.push("amount");
   const figuresOf = (line: ReportLine): string[] => [
     ...labels.map((_, at) => figureIfAny(line.amounts?.[at])),
@@ -127,12 +178,12 @@ function screenSheet(report: ReportStream): Sheet<ReportPart> {
     .map((line) => (report.kind === "income" && !line.opening ? { ...line, closing: "" } : line))
     .filter((line) => figuresOf(line).some((figure) => figure !== ""));
   return {
-    columns: ["account", "title", "type", ...labels, ...fields, "currency"],
+    columns: ["account", "title", "dimension", "type", ...labels, ...fields, "currency"],
     figures: [...labels, ...fields],
     rowsOf: ({ rows = totals }: { rows?: readonly ReportLine[] }) =>
       rows.map((line) => {
-        const { account = "", title = "", type } = line;
-        return [account, title, type, ...figuresOf(line), report.currency];
+        const { account = "", title = "", dimension = "", type } = line;
+        return [account, title, dimension ?? "(none)", type, ...figuresOf(line), report.currency];
       }),
   };
 }

@@ -6,6 +6,7 @@
 import type { FastifyReply } from "fastify";
 import { reportLimits } from "../../books/reports/question.ts";
 import {
+  byOf,
   generalLedgerSheet,
   partsOf,
   reportJson,
@@ -14,7 +15,18 @@ import {
 } from "../../formats/sheets/report-sheets.ts";
 import { statementSheet } from "../../formats/sheets/sheets.ts";
 import { inChunks } from "../../formats/sheets/text-forms.ts";
-import { book, format, listIn, period, under } from "./book-routes.ts";
+import {
+  accountTagFilter,
+  book,
+  format,
+  listIn,
+  match,
+  period,
+  tag,
+  tags,
+  tagsOf,
+  under,
+} from "./book-routes.ts";
 import { limits } from "./limits.ts";
 import { GeneralLedgerPage, kind, Report, StatementPage } from "./report-schemas.ts";
 import { type Route, route } from "./route.ts";
@@ -112,16 +124,33 @@ const reportRoute = route(
       hideZeros: option("Leaves out the rows whose amounts are all zero."),
       titles: option("Default: true for up to 10,000 rows."),
       otherCurrencies: option("Default: true."),
+      match,
+      ...accountTagFilter,
+      tag,
+      tags,
+      byTag: optional(
+        text(
+          "Divides each row by this tag of entries. Here and in `tag`, a reversal or settlement takes a tag that it lacks from the entry that it follows.",
+          "project",
+        ),
+      ),
+      byAccountTag: optional(text("Divides each row by this tag of accounts instead.", "product")),
     },
     result: Report,
     streams: csvType,
     weight: limits.listBytes,
   },
   async ({ caller, visit, params: { book, kind }, query, reply }) => {
-    const { currency, format, excludeTag, ...others } = query;
+    const { currency, format, excludeTag, tag, accountTag, byTag, byAccountTag, ...others } = query;
     const asCsv = wantsCsv(reply, query);
-    const excludeTags = tagListsOf("excludeTag", excludeTag);
-    const options = { ...others, excludeTags, signal: visit.signal };
+    const options = {
+      ...others,
+      excludeTags: tagListsOf("excludeTag", excludeTag),
+      tags: tagsOf(tag, query.tags),
+      accountTags: tagsOf(accountTag, query.accountTags, "accountTag"),
+      by: byOf("byTag or byAccountTag", byTag, byAccountTag),
+      signal: visit.signal,
+    };
     const free = await visit.placeForReport();
     // No row can leave until all accounts are read. Meanwhile the connection is silent, but not idle.
     const { socket } = reply.request.raw;
@@ -129,7 +158,8 @@ const reportRoute = route(
     const report = await caller.readLong(book, restartIdleTimer, (books) =>
       books.streamReport(kind, currency, options),
     );
-    if (asCsv) return sendCsv(reply, kind, reportSheet(report), partsOf([report]));
+    if (asCsv)
+      return sendCsv(reply, kind, reportSheet(report, options.by !== undefined), partsOf([report]));
     return sendJson(reply, reportJson(report)).finally(free);
   },
 );

@@ -22,6 +22,11 @@ import {
 const count = (description: string) => Type.Integer({ description });
 const names = (description: string) => optional(listOf(name, { description }));
 const title = optional(text("The account's present title."));
+const dimension = optional(
+  Type.Union([text(), Type.Null()], {
+    description: "With `byTag` or `byAccountTag`: the tag's value, or `null` for the rest.",
+  }),
+);
 const knownAt = moment(
   "Pass it as `knownAt` to get the same figures again. Keep its microseconds.",
 );
@@ -90,7 +95,7 @@ export const Report = object(
     ...earnings,
     otherCurrencies: optional(listOf(currency, { description: "These have postings too." })),
     excludedEntries: optional(count("The entries that `excludeTag` has left out.")),
-    rows: listOf(object({ account: name, title, ...total }, "ReportRow")),
+    rows: listOf(object({ account: name, title, dimension, ...total }, "ReportRow")),
     omitted: optional(count("The rows beyond `limit`, if there are any.")),
     next: optional(text("The `after` that continues with them.")),
   },

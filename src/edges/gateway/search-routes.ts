@@ -2,7 +2,7 @@
 import type { TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
 import { requireValues } from "../../books/missing.ts";
-import { book, period, tag, tags, tagsOf, under } from "./book-routes.ts";
+import { accountTagFilter, book, match, period, tag, tags, tagsOf, under } from "./book-routes.ts";
 import { limits } from "./limits.ts";
 import { type Route, route } from "./route.ts";
 import * as schemas from "./schemas.ts";
@@ -98,13 +98,14 @@ export const searchRoutes: readonly Route[] = [
       params: { book },
       query: {
         currency: schemas.currency,
-        match: optional(text("A name or a pattern with `*`, and all below it.", "wallets:*")),
+        match,
         min: optional(schemas.money("The least available balance, inclusive.")),
         max: optional(schemas.money("The greatest available balance, inclusive.")),
         through: period.through,
         knownAt: period.knownAt,
         tag,
         tags,
+        ...accountTagFilter,
         ...paging,
       },
       result: scanOf(schemas.AccountBalance, "AccountBalanceScan"),
@@ -114,11 +115,16 @@ export const searchRoutes: readonly Route[] = [
       caller,
       visit: { signal },
       params,
-      query: { currency, after, limit, tag, tags, ...filter },
+      query: { currency, after, limit, tag, tags, accountTag, accountTags, ...filter },
     }) =>
       caller.read(params.book, (books) =>
         books
-          .balances(currency, { ...filter, tags: tagsOf(tag, tags), signal })
+          .balances(currency, {
+            ...filter,
+            tags: tagsOf(tag, tags),
+            accountTags: tagsOf(accountTag, accountTags, "accountTag"),
+            signal,
+          })
           .page({ after, limit }),
       ),
   ),

@@ -1,7 +1,14 @@
 /** Reports and the general ledger as sheets (sheets.ts) and as JSON. All stream, so no report has to fit in memory. */
 
 import { malformed } from "../../books/input.ts";
-import type { GeneralLedgerEntry, ReportStream, ReportSummary, Row } from "../../books/types.ts";
+import type {
+  GeneralLedgerEntry,
+  ReportOptions,
+  ReportStream,
+  ReportSummary,
+  Row,
+} from "../../books/types.ts";
+import { Refused } from "../../protocol/books/refused.ts";
 import {
   currencyOf,
   figureIfAny,
@@ -28,6 +35,13 @@ export function tagListsOf(
     lists.get(name)!.push(tag.slice(end + 1));
   }
   return Object.fromEntries(lists);
+}
+
+/** A report's `by`, from two options or parameters. @param what - Their names. */
+export function byOf(what: string, tag?: string, accountTag?: string): ReportOptions["by"] {
+  if (tag === undefined) return accountTag === undefined ? undefined : { accountTag };
+  if (accountTag !== undefined) throw new Refused("malformed", `give ${what}, not both`);
+  return { tag };
 }
 
 /** Some rows of a report. The last part has none, and stands for the totals. */
@@ -80,10 +94,11 @@ export const labelsOf = ({ columns = [] }: ReportSummary): string[] =>
 const withEarningsOnce = (line: ReportLine): ReportLine =>
   line.type.endsWith(" earnings") ? { ...line, closing: "" } : line;
 
-/** @param first - All reports of the sheet have its columns. */
-export function reportSheet(first: ReportSummary): Sheet<ReportPart> {
+/** @param first - All reports of the sheet have its columns. @param isDivided - They were asked for with `by`. */
+export function reportSheet(first: ReportSummary, isDivided: boolean): Sheet<ReportPart> {
   const labels = labelsOf(first);
   const about = ["title", "from", "through", "known_at", "other_currencies"];
+  if (isDivided) about.push("dimension");
   return {
     columns: ["account", "type", ...movements, "currency", "amount", ...about, ...labels],
     figures: [...movements, "amount", ...labels],
@@ -101,6 +116,7 @@ export function reportSheet(first: ReportSummary): Sheet<ReportPart> {
         through,
         knownAt,
         others,
+        ...(isDivided ? [line.dimension ?? ""] : []),
         ...labels.map((_, at) => figureIfAny(line.amounts?.[at])),
       ]);
     },
