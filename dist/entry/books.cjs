@@ -12,6 +12,7 @@ try {
   add,
   compare,
   fromUnits,
+  multiply,
   openBooks,
   split,
   subtract,

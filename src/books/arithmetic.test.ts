@@ -1,7 +1,17 @@
 // @module-tag quick
 import { expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
-import { add, compare, fromUnits, split, subtract, toUnits } from "./arithmetic.ts";
+import {
+  add,
+  compare,
+  fromUnits,
+  type MultiplyOptions,
+  multiply,
+  type Rounding,
+  split,
+  subtract,
+  toUnits,
+} from "./arithmetic.ts";
 
 const nines = "9".repeat(40);
 
@@ -62,6 +72,116 @@ test.each<[() => unknown, string]>([
   [() => toUnits("-0.001 USD", 2), "would have to be rounded"],
 ])("%s is refused", (call, message) => {
   expect(call).toThrow(message);
+});
+
+const rounding = "half-even";
+
+test.each<[string, string, Partial<MultiplyOptions>, string]>([
+  ["49.99 USD", "0.19", {}, "9.50 USD"],
+  ["15 USD", "0.03", {}, "0.45 USD"],
+  ["1.0000 USD", "1/3", {}, "0.3333 USD"],
+  ["1.0000 USD", "1/3", { currency: "USD" }, "0.3333 USD"],
+  ["1.0000 USD", "1/3", { decimals: 2 }, "0.33 USD"],
+  ["1.005 USD", "1", { decimals: 2, rounding: "half-up" }, "1.01 USD"],
+  ["119 EUR", "0.19/1.19", {}, "19.00 EUR"],
+  ["1000 USD", "-0.05/365", {}, "-0.14 USD"],
+  ["-0.01 USD", "0.1", {}, "0.00 USD"],
+  ["10.00 USD", "151.237", { currency: "JPY" }, "1512 JPY"],
+  ["1512 JPY", "1/151.237", { currency: "USD" }, "10.00 USD"],
+  ["0.12345678 BTC", "60000", { currency: "USD" }, "7407.41 USD"],
+  ["10 USD", "1/60000", { currency: "BTC", decimals: 8 }, "0.00016667 BTC"],
+  ["1.00000000 BTC", "1/3", {}, "0.33333333 BTC"],
+  ["100 points", "0.03", {}, "3 points"],
+  [`${nines}.${nines} X`, `${nines}.${nines}/${nines}.${nines}`, {}, `${nines}.${nines} X`],
+])("%s times %s with %j is %s", (amount, rate, options, product) => {
+  expect(multiply(amount, rate, { rounding, ...options })).toBe(product);
+});
+
+test("a product is what a long division gives when Intl rounds it", () => {
+  const modes: Record<Rounding, Intl.NumberFormatOptions["roundingMode"]> = {
+    "half-even": "halfEven",
+    "half-up": "halfExpand",
+    "half-down": "halfTrunc",
+    up: "expand",
+    down: "trunc",
+    ceiling: "ceil",
+    floor: "floor",
+  };
+  const formats = Array.from({ length: 5 }, (_, decimals) => {
+    const style = {
+      minimumFractionDigits: decimals,
+      maximumFractionDigits: decimals,
+      useGrouping: false,
+      signDisplay: "negative",
+    } as const;
+    return new Map(
+      Object.entries(modes).map(([name, roundingMode]) => [
+        name,
+        new Intl.NumberFormat("en", { ...style, roundingMode }),
+      ]),
+    );
+  });
+  const random = new Prng(5);
+  /** Short numbers make exact halves frequent, and long ones exceed a float. */
+  const draw = (isSigned: boolean) => {
+    const length = random.below(4) === 0 ? 1 + random.below(17) : 1;
+    const digits = Array.from({ length }, () => 1 + random.below(9)).join("");
+    const places = random.below(4);
+    const sign = isSigned && random.below(2) === 0 ? "-" : "";
+    const padded = digits.padStart(places + 1, "0");
+    const text = places === 0 ? padded : `${padded.slice(0, -places)}.${padded.slice(-places)}`;
+    return { text: sign + text, sign, digits: BigInt(digits), places };
+  };
+  const one = { digits: 1n, places: 0 };
+  let halves = 0;
+  for (let round = 0; round < 2000; round += 1) {
+    const [amount, upper] = [draw(true), draw(true)];
+    const lower = random.below(2) === 0 ? draw(false) : undefined;
+    const { digits, places } = lower ?? one;
+    // No divisor here is long enough to hide a remainder behind 60 decimals.
+    const quotient = (amount.digits * upper.digits * 10n ** 60n) / digits;
+    const exponent = places - amount.places - upper.places - 60;
+    const exact = `${amount.sign === upper.sign ? "" : "-"}${quotient}e${exponent}`;
+    const rate = lower ? `${upper.text}/${lower.text}` : upper.text;
+    const decimals = random.below(formats.length);
+    const products = new Map<string, string>();
+    for (const name of Object.keys(modes)) {
+      const expected = formats[decimals]!.get(name)!.format(exact as `${number}`);
+      const options = { rounding: name as Rounding, decimals, currency: "Y" };
+      products.set(name, multiply(`${amount.text} X`, rate, options));
+      expect(products.get(name), `${amount.text} * ${rate}, ${name}`).toBe(`${expected} Y`);
+    }
+    if (products.get("half-up") !== products.get("half-down")) halves += 1;
+  }
+  expect(halves).toBeGreaterThan(20);
+});
+
+test.each<[string, unknown, unknown, string]>([
+  ["1 USD", "2", undefined, 'add { rounding: "half-even" }'],
+  ["1 USD", "2", "half-even", "must be an object"],
+  ["1 USD", "2", {}, 'rounding must be one of "half-even", '],
+  ["1 USD", "2", { rounding: "toString" }, "rounding must be"],
+  ["1 USD", "2", { rounding, decimal: 2 }, "did you mean decimals?"],
+  ["1 USD", "2", { rounding, decimals: null }, "decimals must be"],
+  ["1 USD", "2", { rounding, decimals: 1e9 }, "decimals must be"],
+  ["1 USD", "2", { rounding, currency: null }, "the currency must be"],
+  ["1 USD", "1/0.0", { rounding }, "divisor is not zero"],
+  ["1", "2", { rounding }, "the amount must be"],
+  [`${nines} X`, "10", { rounding }, "at most 40 digits"],
+  [
+    "1.5 BTC",
+    "0.5",
+    { rounding },
+    'for BTC; give those of your chart, as in { rounding: "half-even", dec',
+  ],
+  ["1.000000 USD", "0.5", { rounding, currency: "BTC" }, "no decimals for BTC"],
+])("%s times %j with %j is refused", (amount, rate, options, message) => {
+  expect(() => multiply(amount, rate as string, options as MultiplyOptions)).toThrow(message);
+});
+
+test("a rate that is not exact text is refused", () => {
+  for (const rate of [0.19, 2n, null, "", "19%", "1,5", "1e3", ".5", "1/-2", "1/2/3", `1${nines}`])
+    expect(() => multiply("1 USD", rate as string, { rounding })).toThrow("the rate must be");
 });
 
 test.each([

@@ -8,7 +8,7 @@ import { usualDecimals } from "../protocol/books/iso-4217.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { moneyText } from "../protocol/books/texts.ts";
 import type { Money } from "../protocol/books/values.ts";
-import { malformed, tooLarge } from "./input.ts";
+import { checkFields, malformed, tooLarge } from "./input.ts";
 import { partsOf } from "./money.ts";
 
 /** An amount in this currency, such as `MoneyIn<"USD">`. Any string if the compiler does not know the currency. */
@@ -61,6 +61,24 @@ function checkDecimals(decimals: number): void {
     throw malformed("decimals", `a whole number from 0 to ${digitsMax}`, decimals);
 }
 
+function checkCurrency(currency: string): void {
+  if (typeof currency !== "string" || !currencyPattern.test(currency))
+    throw malformed("the currency", 'a code such as "USD"', currency);
+}
+
+/** The decimals of a result. Only if they are known to be the currency's may it be rounded to them. */
+function decimalsOf(code: string, written: number, given: number | undefined) {
+  const usual = usualDecimals(code, written);
+  const decimals = given === undefined ? Math.max(written, usual ?? 0) : given;
+  checkDecimals(decimals);
+  return { code, decimals, areKnown: (given ?? usual) !== undefined };
+}
+
+function unknownDecimals(code: string, example: string): Refused {
+  const advice = `give those of your chart, as in ${example}`;
+  return new Refused("malformed", `ISO 4217 has no decimals for ${code}; ${advice}`);
+}
+
 /**
  * The exact sum, with the most decimals of the amounts. To sum a list that may be empty, begin with `"0 USD"`.
  * @throws {Refused} if the currencies differ, or there is no amount.
@@ -100,8 +118,7 @@ export function fromUnits<Code extends string>(
 ): MoneyIn<Code> {
   if (typeof units !== "bigint" && !Number.isSafeInteger(units))
     throw malformed("the units", "a bigint, or a whole number below 2^53", units);
-  if (typeof currency !== "string" || !currencyPattern.test(currency))
-    throw malformed("the currency", 'a code such as "USD"', currency);
+  checkCurrency(currency);
   checkDecimals(decimals);
   return textOf({ units: BigInt(units), decimals, code: currency }) as MoneyIn<Code>;
 }
@@ -122,6 +139,99 @@ export function toUnits(amount: Money, decimals: number): bigint {
 }
 
 /**
+ * `"up"` is away from zero and `"down"` towards it, whereas `"ceiling"` never lowers a result and `"floor"` never raises
+ * it. The others take the nearest amount, and say where an exact half goes.
+ */
+export type Rounding = "half-even" | "half-up" | "half-down" | "up" | "down" | "ceiling" | "floor";
+
+export interface MultiplyOptions<Code extends string = string> {
+  /** It has no default, because a contract or a law decides it. */
+  rounding: Rounding;
+  /** Of the result, if the rate converts the amount. */
+  currency?: Code | undefined;
+  /** Of the result, 0 to 40. By default the currency's in ISO 4217, or the amount's if it has more and is not converted. */
+  decimals?: number | undefined;
+}
+
+/** A result that lies between two units. */
+interface Inexact {
+  /** Positive if it is nearer to the unit that is further from zero, and zero at an exact half. */
+  readonly beyondHalf: bigint;
+  /** Of the unit that is nearer to zero. */
+  readonly isOdd: boolean;
+  readonly isNegative: boolean;
+}
+
+const roundsAway: Record<Rounding, (result: Inexact) => boolean> = {
+  "half-even": ({ beyondHalf, isOdd }) => beyondHalf > 0n || (beyondHalf === 0n && isOdd),
+  "half-up": ({ beyondHalf }) => beyondHalf >= 0n,
+  "half-down": ({ beyondHalf }) => beyondHalf > 0n,
+  up: () => true,
+  down: () => false,
+  ceiling: ({ isNegative }) => !isNegative,
+  floor: ({ isNegative }) => isNegative,
+};
+
+const ratePattern = /^(-?\d{1,40})(?:\.(\d{1,40}))?(?:\/(\d{1,40})(?:\.(\d{1,40}))?)?$/;
+
+/** The divisor is positive. */
+function fractionOf(rate: unknown): [factor: bigint, divisor: bigint] {
+  const match = typeof rate === "string" ? ratePattern.exec(rate) : null;
+  if (match === null) {
+    const expected = `a string such as "0.19" or "0.05/365", with at most ${digitsMax} digits on each side of a point`;
+    throw malformed("the rate", expected, rate);
+  }
+  const [, whole, fraction = "", lowerWhole = "1", lowerFraction = ""] = match;
+  const divisor = BigInt(lowerWhole + lowerFraction) * powerOfTen(fraction.length);
+  if (divisor === 0n) throw malformed("the rate", "a fraction whose divisor is not zero", rate);
+  return [BigInt(whole + fraction) * powerOfTen(lowerFraction.length), divisor];
+}
+
+/**
+ * The exact product, rounded once: `multiply("49.99 USD", "0.19", { rounding: "half-up" })` is `"9.50 USD"`.
+ * @param rate - A decimal such as `"0.19"`, or a fraction of two such as `"0.05/365"`. It may be negative.
+ * @throws {Refused} if it would have to round a currency such as `"1.5 BTC"`, whose decimals it cannot know.
+ */
+export function multiply<M extends Money, Code extends string = never>(
+  amount: M,
+  rate: string,
+  options: MultiplyOptions<Code>,
+): [Code] extends [never] ? MoneyLike<M> : MoneyIn<Code> {
+  const given = exactOf(amount);
+  const [factor, lower] = fractionOf(rate);
+  if (options === undefined)
+    throw new Refused(
+      "malformed",
+      'multiply needs a rounding; add { rounding: "half-even" } or another',
+    );
+  checkFields("the third argument", options, ["rounding", "currency", "decimals"]);
+  const { rounding, currency = given.code, decimals } = options;
+  if (typeof rounding !== "string" || !Object.hasOwn(roundsAway, rounding)) {
+    const names = Object.keys(roundsAway).map((name) => `"${name}"`);
+    throw malformed("rounding", `one of ${names.join(", ")}`, rounding);
+  }
+  checkCurrency(currency);
+  // The cents of a dollar say nothing about the decimals of a yen.
+  const result = decimalsOf(currency, currency === given.code ? given.decimals : 0, decimals);
+  const product = given.units * factor * powerOfTen(result.decimals);
+  const divisor = lower * powerOfTen(given.decimals);
+  const sign = product < 0n ? -1n : 1n;
+  const [size, rest] = [(sign * product) / divisor, (sign * product) % divisor];
+  if (rest > 0n && !result.areKnown)
+    throw unknownDecimals(currency, `{ rounding: "${rounding}", decimals: 2 }`);
+  const isAway =
+    rest > 0n &&
+    roundsAway[rounding]({
+      beyondHalf: 2n * rest - divisor,
+      isOdd: size % 2n === 1n,
+      isNegative: sign < 0n,
+    });
+  return textOf({ ...result, units: sign * (isAway ? size + 1n : size) }) as ReturnType<
+    typeof multiply<M, Code>
+  >;
+}
+
+/**
  * Divides an amount in proportion to the weights, so that the parts add up to it exactly. Units that are left over go to
  * the largest remainders, and among equal ones to the first.
  * @param decimals - Of the parts. By default the currency's in ISO 4217, or the amount's if it has more.
@@ -133,11 +243,7 @@ export function split<W extends readonly number[] | [], M extends Money = Money>
   decimals?: number,
 ): { -readonly [K in keyof W]: MoneyLike<M> } {
   const { code, decimals: written } = exactOf(amount);
-  const usual = usualDecimals(code, written);
-  const exact = {
-    code,
-    decimals: decimals === undefined ? Math.max(written, usual ?? 0) : decimals,
-  };
+  const exact = decimalsOf(code, written, decimals);
   const sound =
     Array.isArray(weights) &&
     [...weights].every((weight) => Number.isFinite(weight) && weight >= 0);
@@ -153,10 +259,7 @@ export function split<W extends readonly number[] | [], M extends Money = Money>
     rest: (sign * units * share) % total,
   }));
   const left = parts.reduce((rest, part) => rest - part.units, sign * units);
-  if (left > 0n && (decimals ?? usual) === undefined) {
-    const advice = "give those of your chart, as in split(amount, weights, 2)";
-    throw new Refused("malformed", `ISO 4217 has no decimals for ${code}; ${advice}`);
-  }
+  if (left > 0n && !exact.areKnown) throw unknownDecimals(code, "split(amount, weights, 2)");
   const byRest = [...parts].sort((a, b) => Number(b.rest - a.rest));
   for (const part of byRest.slice(0, Number(left))) part.units += 1n;
   return parts.map((part) => moneyText(sign * part.units, exact)) as {

@@ -11,6 +11,7 @@ import {
   fromUnits,
   type Line,
   type Money,
+  multiply,
   type NamesOf,
   type NewEntry,
   openBooks,
@@ -119,6 +120,8 @@ export async function correct(books: Books<Shop>, id: string, cents: number): Pr
   pay(`wallets:${id}`, `${id} USD`);
   pay(`customers:${cents}:cash`, fromUnits(cents, "EUR", 2));
   pay("4000", split("1.00 USD", [1, 2])[1]);
+  pay("4000", multiply("1.00 USD", "0.19", { rounding: "half-up" }));
+  pay("4000", multiply("1.00 CHF", "1.07", { rounding: "down", currency: "EUR" }));
   pay(id as AccountName<Shop>, id as Money<Shop>);
 
   const payout: NewEntry<Shop> = {
