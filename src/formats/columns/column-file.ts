@@ -19,8 +19,8 @@ export interface FileKind<Role extends string> {
   readonly names: Readonly<Record<Role, readonly string[]>>;
   /** The roles with amounts. Their names may end with a currency, as in `Debit (USD)`. */
   readonly figures: readonly Role[];
-  /** A role that several columns may have. */
-  readonly repeatable?: Role;
+  /** The roles that several columns may have. */
+  readonly repeatable: readonly Role[];
   /** Roles that cannot change money, so that the first of two columns with one name may take them. */
   readonly texts?: readonly Role[];
   /** The first line that passes is the header. */
@@ -106,6 +106,10 @@ export class ColumnFile<Role extends string> {
 
   column(role: Role): Column<Role> | undefined {
     return this.columns.find((column) => column.role === role);
+  }
+
+  columnsOf(role: Role): Column<Role>[] {
+    return this.columns.filter((column) => column.role === role);
   }
 
   errorAt(line: number, column: string | null, text: string): UserError {

@@ -129,10 +129,10 @@ function assignRoles<Role extends string>(
     const yieldsTo = (other: Ranked<Role>): boolean =>
       other.known === known &&
       (other.rank < rank || (other.rank === rank && other.at < at && isAlike(other)));
-    if (known === kind.repeatable || !free.some(yieldsTo)) column.role = known;
+    if (kind.repeatable.includes(known!) || !free.some(yieldsTo)) column.role = known;
   }
   for (const { role, name, at } of columns) {
-    if (role === undefined || role === "skip" || role === kind.repeatable) continue;
+    if (role === undefined || role === "skip" || kind.repeatable.includes(role)) continue;
     const first = file.column(role)!.at;
     if (first === at) continue;
     throw file.error(

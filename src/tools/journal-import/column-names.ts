@@ -60,7 +60,7 @@ export const journalKind: FileKind<Role> = {
   noun: "journal",
   names,
   figures: ["debit", "credit", "amount"],
-  repeatable: "tag",
+  repeatable: ["tag"],
   isHeader: (roles) => essential.filter((role) => roles.has(role)).length >= 3,
   example: "date,account,debit,credit",
 };

@@ -104,6 +104,26 @@ test.each<[string, string, bigint?]>([
     "Date,Amount,Fee,Balance / 2025-03-14,900,0,900 / 2025-03-27,-20,0.50,879.50",
     0n,
   ],
+  ["a tax that is a rate", withColumn("Tax", "19%", "7%")],
+  [
+    "charges beside a net amount",
+    "Date,Gross,Fee,Tax,Net / 2025-03-14,903,2,1,900 / 2025-03-27,-20,0.50,,-20.50",
+  ],
+  [
+    "two charges that the balances show to be extra",
+    "Date,Amount,Fee,Tax,Balance / ,,,,0 / 2025-03-14,903,2,1,900 / 2025-03-27,-20,,0.50,879.50",
+    0n,
+  ],
+  [
+    "a fee that is extra, and a tax that is included",
+    "Date,Amount,Fee,Tax,Balance / 2025-03-14,900,,,900 / 2025-03-27,-20,0.50,3.19,879.50",
+    0n,
+  ],
+  [
+    "two charges and their total",
+    "Date,Amount,Commission,Tax,Fees,Balance / 2025-03-14,900,,,,900 / 2025-03-27,-20,0.40,0.10,0.50,879.50",
+    0n,
+  ],
   [
     "a pending row that the later balances include",
     "Date,Amount,Status,Balance / ,,,5 / 2025-03-14,900,Pending,905 / 2025-03-27,-20.50,Posted,884.50",
@@ -202,6 +222,21 @@ test.each<[string, string, StatementRules?]>([
   ["2025-03-14,900.00,Bij / 2025-03-27,20.50,Af", "--columns=date=#1,amount=#2,side=#3"],
   ["Date,Amount,Memo / 2025-03-14,,,900.00 / 2025-03-27,,,-20.50", "--columns=ROLE=#4"],
   ["Date,Gross,Fee / 2025-03-14,903.00,-3.00 / 2025-03-27,-21.00,0.50", "--columns=fee=#3"],
+  ["Date,Amount,Fee,Tax / 2025-03-14,903,-2,-1 / 2025-03-27,-20,,-0.50", "--columns=fee=#3,fee=#4"],
+  // One column has a refund, and in the next file each has a sign of its own.
+  [
+    "Date,Amount,Fee,Tax / 2025-03-14,902,-3,1 / 2025-03-27,-20,-0.25,-0.25",
+    "--columns=fee=#3,fee=#4",
+  ],
+  [
+    "Date,Amount,Commission,Fees / 2025-03-14,903,-2,1 / 2025-03-27,-20,,0.50",
+    "--columns=fee=#3,fee=#4",
+  ],
+  [
+    "Date,Amount,Bank fee,FX fee,Balance / 2025-03-14,900,,,900 / 2025-03-27,-20,0.40,0.10,879.50",
+    "--columns=fee=#3,fee=#4",
+  ],
+  [withColumn("Tax", "143.70", "3.27"), "--columns=skip=#3"],
   ["Date,Amount,Currency / 2025-03-14,900,EUR / 2025-03-27,-20.50,GBP", "--columns=skip=#3"],
   [withColumn("Balance", "10.00", "900.00"), "--columns=skip=#3"],
   // These names give a role that would leave the values unused.
@@ -220,6 +255,21 @@ test.each<[string, string, StatementRules?]>([
   await expect(read(text, rules)).rejects.toThrow(advice);
   const columns = [advice.slice("--columns=".length).replace("ROLE", "amount")];
   expect(await read(text, { ...rules, columns })).toMatchObject({ payments });
+});
+
+test.each(["Tax", "Exchange fee"])("naming one fee does not hide the column %s", async (name) => {
+  const text = `Date,Amount,Fee,${name} / 2025-03-14,903,2.00,1.00 / 2025-03-27,-20,0.50,`;
+  await expect(read(text, { columns: ["fee=Fee"] })).rejects.toThrow("--columns=fee=#4");
+  expect(await read(text, { columns: [`fee=Fee,fee=${name}`] })).toMatchObject({ payments });
+  expect((await read(text, { columns: ["fee=Fee,skip=#4"] })).payments[0]).toBe("2025-03-14 90100");
+});
+
+test("up to twelve columns of fees are read, and an unreadable one is named", async () => {
+  const withFees = (count: number, fee = "1") =>
+    `Date,Amount,Balance${",Fee".repeat(count - 1)},Tax / ,,0 / 2025-03-14,912,900${",1".repeat(count - 1)},${fee}`;
+  expect((await read(withFees(12))).payments).toEqual([payments[0]]);
+  await expect(read(withFees(13))).rejects.toThrow("more than 12 columns");
+  await expect(read(withFees(2, "0.0001"))).rejects.toThrow("'Tax'");
 });
 
 test("an unknown status is refused until the user gives its meaning, which outranks the known one", async () => {

@@ -24,6 +24,7 @@ import { type SideAdvice, SideWords } from "./side-words.ts";
 import { type Balances, balancesOf, type FileRow, type Stated } from "./statement-balances.ts";
 import { chooseColumns, type StatementFile, statementKind } from "./statement-columns.ts";
 import { dayText, StatementDates } from "./statement-dates.ts";
+import { optionFor, StatementFees } from "./statement-fees.ts";
 import { type Account, type FigureRules, StatementFigures } from "./statement-figures.ts";
 import type { Role } from "./statement-names.ts";
 import { UnusedColumns } from "./unused-columns.ts";
@@ -68,8 +69,6 @@ class RowReader {
   private readonly rows: FileRow[] = [];
   /** Pending rows that have a balance. They are payments if the other balances need them. */
   private readonly unsure: FileRow[] = [];
-  /** By line: what the fees would add, if the user has not said whether the amounts include them. */
-  private readonly fees = new Map<number, bigint>();
   private readonly stated: Stated[] = [];
   private readonly apart: ApartRow[] = [];
   private firstDay: number | undefined;
@@ -78,6 +77,7 @@ class RowReader {
   private readonly by: Partial<Record<Role, Column<Role>>>;
   private readonly dates: StatementDates;
   private readonly figures: StatementFigures;
+  private readonly fees: StatementFees;
   private readonly kinds: RowKinds;
   private readonly unused: UnusedColumns;
   private readonly sideWords: SideWords;
@@ -91,6 +91,7 @@ class RowReader {
     this.by = Object.fromEntries(file.columns.map((column) => [column.role, column]));
     this.dates = new StatementDates(account.chart, rules);
     this.figures = new StatementFigures(file, account, rules);
+    this.fees = new StatementFees(file, this.figures);
     this.kinds = new RowKinds(file, rules.statuses);
     this.unused = new UnusedColumns(file, this.figures);
     this.sideWords = new SideWords(file, this.unused.columns);
@@ -161,13 +162,6 @@ class RowReader {
     return this.rows.some(({ balance = 0n }) => balance > 0n);
   }
 
-  private withFees(rows: FileRow[]): FileRow[] {
-    const { fees } = this;
-    return rows.map((row) =>
-      fees.has(row.line) ? { ...row, units: row.units + fees.get(row.line)! } : row,
-    );
-  }
-
   /** Whether the balances, with the sign that they have in the file, follow if just these lines are debits. */
   private fitsSides(isDebit: (line: number) => boolean): boolean {
     const { direction } = this.figures;
@@ -175,7 +169,7 @@ class RowReader {
     const rows = this.rows.map((row) =>
       isDebit(row.line) === debitsRaise ? row : { ...row, units: -row.units },
     );
-    return (this.fees.size > 0 ? [rows, this.withFees(rows)] : [rows]).some((each) => {
+    return this.fees.readings(rows).some((each) => {
       const { faults, sign } = balancesOf(each, this.stated, direction);
       return faults === 0 && sign === direction;
     });
@@ -184,30 +178,25 @@ class RowReader {
   /** The balances decide what the rows leave open: whether fees are included, and whether pending rows count. */
   private settle(sides: SideAdvice | undefined): Balances & { rows: FileRow[] } {
     const { figures, fees, file, stated } = this;
-    const { fee, balance } = this.by;
+    const { balance } = this.by;
     const lists = [this.rows];
     if (this.unsure.length > 0)
       lists.push([...this.rows, ...this.unsure].sort((a, b) => a.line - b.line));
-    const failures = [];
+    const failures: Balances[] = [];
     for (const list of lists) {
-      const hasFees = list.some(({ line }) => fees.has(line));
-      const readings = (
-        !hasFees ? [list] : fee!.isChosen ? [this.withFees(list)] : [list, this.withFees(list)]
-      ).map((rows) => ({
-        rows,
-        ...balancesOf(rows, stated, figures.hasSides ? 1n : figures.direction),
-      }));
-      const [fitting, other] = readings.filter(({ faults }) => faults === 0);
-      if (fitting !== undefined && other === undefined) return fitting;
-      if (other !== undefined) {
-        const place = positionOf(fee!);
-        throw file.errorAt(
-          list.find(({ line }) => fees.has(line))!.line,
-          "fee",
-          `the amount may or may not include the fee; subtract it with --columns=fee=${place}, or ignore it with --columns=skip=${place}.`,
-        );
+      let fitting: (Balances & { rows: FileRow[] }) | undefined;
+      for (const rows of fees.readings(list)) {
+        const balances = balancesOf(rows, stated, figures.hasSides ? 1n : figures.direction);
+        if (balances.faults > 0) {
+          failures.push(balances);
+          continue;
+        }
+        fitting ??= { ...balances, rows };
+        // A column that totals the others gives the same amounts as they do.
+        const other = fitting.rows.find(({ units }, at) => units !== rows[at]!.units);
+        if (other !== undefined) throw fees.doubtError(list, other.line);
       }
-      failures.push(...readings);
+      if (fitting !== undefined) return fitting;
     }
     if (sides !== undefined) {
       throw file.error(
@@ -223,10 +212,15 @@ class RowReader {
     const side = figures.isUnsigned
       ? "if a column tells debits from credits, name it with --columns=side=NAME. Otherwise "
       : "";
+    const { likelyFees } = this.unused;
+    const charges =
+      likelyFees.length === 0
+        ? ""
+        : `if the amounts lack the fees, add ${optionFor("fee", likelyFees)}. Otherwise `;
     throw file.errorAt(
       line,
       null,
-      `the balance does not follow from the other rows, so one is missing, changed or out of order; ${side}export the statement again, or ${remedy}.`,
+      `the balance does not follow from the other rows, so one is missing, changed or out of order; ${side || charges}export the statement again, or ${remedy}.`,
     );
   }
 
@@ -239,19 +233,18 @@ class RowReader {
   ): void {
     const { figures } = this;
     const [units, balance] = [figures.unitsOf(row), figures.figure(row, "balance")];
-    const fee = figures.feeOf(row);
-    if (units === undefined && balance === undefined && fee === 0n) {
+    const fees = this.fees.read(row);
+    if (units === undefined && balance === undefined && fees === undefined) {
       this.readMemo(row, texts);
       return;
     }
     // A balance may stand alone in the first or the last row.
     const isBare = !isDated && !units && texts.filter((text) => text !== "").length === 1;
     if (this.readLabelled(row, isBare ? "running" : label, isDated && date, units, balance)) return;
-    const day = this.noteDay(date, units || fee ? "payment" : "balance");
-    if (!units && !fee) this.setApart(row, balance === undefined ? "memo" : "balance");
-    else this.unused.note(row, (units ?? 0n) + (this.by.fee?.isChosen ? fee : 0n));
+    const day = this.noteDay(date, units || fees ? "payment" : "balance");
+    if (!units && !fees) this.setApart(row, balance === undefined ? "memo" : "balance");
+    else this.unused.note(row, (units ?? 0n) + this.fees.keep(row.line, fees));
     if (units && figures.isUnsigned) this.sideWords.note(row);
-    if (fee !== 0n) this.fees.set(row.line, fee);
     if (units) this.sums[units > 0n ? "received" : "paid"] += units;
     this.rows.push(this.itemOf(row, day, units ?? 0n, balance));
   }
@@ -331,12 +324,8 @@ class RowReader {
   private keepUnsure(row: RawRow, date: string): void {
     const { figures } = this;
     if (!/\d/.test(this.text(row, "balance"))) return;
-    const [units, balance, fee] = [
-      figures.unitsOf(row),
-      figures.figure(row, "balance"),
-      figures.feeOf(row),
-    ];
-    if (fee !== 0n) this.fees.set(row.line, fee);
+    const [units, balance] = [figures.unitsOf(row), figures.figure(row, "balance")];
+    this.fees.keep(row.line, this.fees.read(row));
     this.unsure.push(this.itemOf(row, this.dates.dayOf(date), units ?? 0n, balance));
   }
 

@@ -40,6 +40,9 @@ function fits(role: Role, name: string, values: readonly string[]): boolean {
     return !values.some(
       (text) => isDateLike(text) || (/valuta/i.test(name) && dayInDate.test(text)),
     );
+  // "Tax" may also head a rate or a code.
+  if (role === "fee")
+    return values.some(isFigureLike) && !values.some((text) => text.includes("%"));
   if (role === "side") return !values.every(isFigureLike);
   return !figures.includes(role) || !values.every((text) => isDateLike(text) || isWord(text));
 }
@@ -48,7 +51,7 @@ export const statementKind: FileKind<Role> = {
   noun: "statement",
   names,
   figures,
-  repeatable: "status",
+  repeatable: ["status", "fee"],
   texts: ["reference", "id", "memo"],
   isHeader: (roles) =>
     roles.has("date") && (["amount", "debit", "credit"] as const).some((role) => roles.has(role)),
@@ -142,6 +145,12 @@ export function chooseColumns(file: StatementFile, code: string | undefined): vo
       column.role = undefined;
     }
   };
+  // Naming one column of charges says nothing about the others.
+  for (const column of file.columns) {
+    if (column.role !== undefined || column.known !== "fee") continue;
+    const values = valuesOf(file, column).filter((text) => text !== "");
+    if (fits("fee", column.name, values)) column.role = "fee";
+  }
   completeColumns(file);
   const free = file.columns.filter(({ role }) => role === undefined);
   let amount = file.column("amount");
@@ -157,7 +166,8 @@ export function chooseColumns(file: StatementFile, code: string | undefined): vo
     [amount.role, converted.role] = [undefined, "amount"];
     amount = converted;
   }
-  if (isNet(amount) && !file.column("fee")?.isChosen) drop("fee");
+  if (isNet(amount))
+    for (const fee of file.columnsOf("fee")) if (!fee.isChosen) fee.role = undefined;
   if (file.column("side") || valuesOf(file, amount).some(isNegative)) return;
   const type = free.find(
     (column) => typeNames.test(nameKey(column.name)) && valuesOf(file, column).every(bankSideOf),

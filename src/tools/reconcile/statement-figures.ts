@@ -1,5 +1,5 @@
 /**
- * Reads the amount, the fee and the balance of a statement's rows.
+ * Reads the amount, the fees and the balance of a statement's rows.
  *
  * Invariant: the direction of an amount comes from the file and the options. It is never inferred from the books, which
  * may be the side that is wrong.
@@ -12,7 +12,7 @@ import {
   isNegative,
   type Side,
 } from "../../formats/columns/cell-kinds.ts";
-import { type Column, positionOf } from "../../formats/columns/column-file.ts";
+import { type Column, labelOf, positionOf } from "../../formats/columns/column-file.ts";
 import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import { unknownSideError, wordsOption } from "../../formats/columns/words.ts";
 import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
@@ -41,6 +41,20 @@ const noFigure = /^(?:--+|n\/?a|null|none)$/i;
 /** How many figures have no minus, and how many have one. */
 type Signs = [positive: number, negative: number];
 
+/** The signs that some fees are written with. */
+class FeeSigns {
+  /** Their sum on money received, and on all rows. */
+  received = 0;
+  all = 0;
+  count = 0;
+
+  add(sign: number, isReceived: boolean): void {
+    this.count += 1;
+    this.all += sign;
+    if (isReceived) this.received += sign;
+  }
+}
+
 export class StatementFigures {
   /** Undefined until a figure is read. */
   code: string | undefined;
@@ -55,8 +69,10 @@ export class StatementFigures {
     credit: [0, 0],
     unsided: [0, 0],
   };
-  /** Of the fees on money received, and on all rows. */
-  private readonly feeSigns = { received: 0, all: 0 };
+  /** The columns with figures, beginning with the amount. */
+  private readonly columns: readonly (readonly [Role, Column<Role>])[];
+  private readonly feeSigns: ReadonlyMap<Column<Role>, FeeSigns>;
+  private readonly allFeeSigns = new FeeSigns();
   private markedCredits = 0;
   /** The first word, such as `RMB`, that set a row apart although it is no known currency. */
   private unknownCurrency: string | undefined;
@@ -69,6 +85,10 @@ export class StatementFigures {
     private readonly rules: FigureRules,
   ) {
     this.by = Object.fromEntries(file.columns.map((column) => [column.role, column]));
+    this.columns = statementKind.figures.flatMap((role) =>
+      file.columnsOf(role).map((column) => [role, column] as const),
+    );
+    this.feeSigns = new Map(file.columnsOf("fee").map((column) => [column, new FeeSigns()]));
     this.code = rules.currency;
     this.hasSides = this.by.amount === undefined || this.by.side !== undefined;
     this.direction = (rules.invert ? -1n : 1n) * (this.hasSides ? account.sign : 1n);
@@ -80,20 +100,23 @@ export class StatementFigures {
   }
 
   hasFigure(row: RawRow): boolean {
-    return statementKind.figures.some((role) => this.figureText(row, role) !== "");
+    return this.columns.some(([role, column]) => this.figureText(row, role, column) !== "");
   }
 
   /** For all rows before the first is read, since any of them may show how the others are spelled. */
   observe(row: RawRow, isDated: boolean): void {
-    for (const role of statementKind.figures) {
-      const text = this.figureText(row, role);
+    for (const [role, column] of this.columns) {
+      const text = this.figureText(row, role, column);
       if (text === "") continue;
-      this.amounts.observe(text, this.currencyOf(row, role));
+      this.amounts.observe(text, this.currencyOf(row, role, column));
       if (!isDated || role === "balance" || !/[1-9]/.test(text)) continue;
       if (role === "fee") {
-        const sign = isNegative(text) ? -1 : 1;
-        this.feeSigns.all += sign;
-        if (!isNegative(this.text(row, "amount"))) this.feeSigns.received += sign;
+        const [sign, isReceived] = [
+          isNegative(text) ? -1 : 1,
+          !isNegative(this.text(row, "amount")),
+        ];
+        this.feeSigns.get(column)!.add(sign, isReceived);
+        this.allFeeSigns.add(sign, isReceived);
         continue;
       }
       this.signs[this.sideOf(row, role) ?? "unsided"][isNegative(text) ? 1 : 0] += 1;
@@ -112,7 +135,7 @@ export class StatementFigures {
     );
   }
 
-  /** Without the fee. @throws {CellError} */
+  /** Without the fees. @throws {CellError} */
   unitsOf(row: RawRow): bigint | undefined {
     const amount = this.figure(row, "amount");
     if (!this.hasSides || amount === 0n) return amount && this.direction * amount;
@@ -123,23 +146,25 @@ export class StatementFigures {
     return this.direction * sum;
   }
 
-  /** What the fee adds to the row. Providers write fees with either sign, and their refunds with the other. */
-  feeOf(row: RawRow): bigint {
-    const { received, all } = this.feeSigns;
-    return this.direction * ((received || all) < 0 ? 1n : -1n) * (this.figure(row, "fee") ?? 0n);
+  /**
+   * What a fee adds to the row. Providers write fees with either sign, and their refunds with the other. So a column
+   * with one sign has only charges, and in one with both, the sign that is usual in the file marks them.
+   * @throws {CellError}
+   */
+  feeOf(row: RawRow, column: Column<Role>): bigint {
+    const own = this.feeSigns.get(column)!;
+    const { received, all } = Math.abs(own.all) === own.count ? own : this.allFeeSigns;
+    const fee = this.figure(row, "fee", column) ?? 0n;
+    return this.direction * ((received || all) < 0 ? fee : -fee);
   }
 
   /** @throws {CellError} */
-  figure(row: RawRow, role: Role): bigint | undefined {
-    const text = this.figureText(row, role);
+  figure(row: RawRow, role: Role, column = this.by[role]): bigint | undefined {
+    const text = this.figureText(row, role, column);
     if (text === "") return undefined;
-    const currency = this.currencyOf(row, role);
+    const currency = this.currencyOf(row, role, column);
     const wanted = this.code ?? this.account.usual;
-    if (
-      wanted !== undefined &&
-      currency !== this.by[role]!.unit &&
-      this.isForeign(currency, wanted)
-    )
+    if (wanted !== undefined && currency !== column!.unit && this.isForeign(currency, wanted))
       throw this.mixedError(role, text, currency, wanted);
     try {
       const { units, code } = this.amounts.read(text, currency);
@@ -147,7 +172,8 @@ export class StatementFigures {
       if (code === this.code) return units;
       throw this.mixedError(role, text, code, this.code);
     } catch (error) {
-      throw error instanceof CellError ? new CellError(role, error.message) : error;
+      const name = role === "fee" && this.feeSigns.size > 1 ? shown(labelOf(column!)) : role;
+      throw error instanceof CellError ? new CellError(name, error.message) : error;
     }
   }
 
@@ -204,7 +230,7 @@ export class StatementFigures {
 
   /** The row's first figure that is not zero, as it is written. */
   written(row: RawRow): string {
-    const texts = statementKind.figures.map((role) => this.file.text(row, this.by[role]));
+    const texts = this.columns.map(([, column]) => this.file.text(row, column));
     return texts.find((text) => /[1-9]/.test(text)) ?? texts.find((text) => text !== "") ?? "";
   }
 
@@ -256,8 +282,8 @@ export class StatementFigures {
   }
 
   /** Spells a side as the reader of amounts knows it. In a column of debits, the end of `5.00 DR` is no second sign. */
-  private figureText(row: RawRow, role: Role): string {
-    const text = this.text(row, role);
+  private figureText(row: RawRow, role: Role, column: Column<Role> | undefined): string {
+    const text = this.text(row, role, column);
     if (!/[^\d.,]{2}|\p{L}/u.test(text)) return text;
     if (role !== "amount" && noFigure.test(text)) return "";
     const [, before, rest, figure = rest, mark = before] = sideMark.exec(shortened(text)) ?? [];
@@ -268,17 +294,16 @@ export class StatementFigures {
       : `${figure} ${side === "debit" ? "DR" : "CR"}`;
   }
 
-  private currencyOf(row: RawRow, role: Role): string {
+  private currencyOf(row: RawRow, role: Role, column = this.by[role]): string {
     // Beside `Amount (EUR)`, a currency column tells what a card was charged in, unless the user says otherwise.
-    const { unit } = this.by[role]!;
+    const { unit } = column!;
     if (unit !== "" && !this.by.currency?.isChosen) return unit;
     return shortened(this.text(row, "currency")) || unit;
   }
 
   /** With the user's words translated. */
-  private text(row: RawRow, role: Role): string {
+  private text(row: RawRow, role: Role, column = this.by[role]): string {
     const { words } = this.file;
-    const column = this.by[role];
     if (role === "side") return words.inSide(this.file.text(row, column));
     if (role === "currency") return words.of(this.file.text(row, column));
     const text = this.file.figure(row, column);

@@ -50,7 +50,9 @@ export const names = {
     list(`Status, State, Transaction status, Payment status, Balance impact, Booking status, Pending, Is pending,
     Info, Buchungsstatus, Auswirkung auf Guthaben, Statut, État, Estado, Stato, Stav, Статус, 交易状态, 当前状态`),
   fee: list(`Fee, Fees, Gebühr, Amount fee, Fee amount, Transaction fee, Processing fee, Commission, Gebühren, Entgelt,
-    Frais, Comisión, Commissioni, Tariffa, Avgift, Gebyr, Poplatek, Opłata, Prowizja, Комиссия, 手续费`),
+    Frais, Comisión, Commissioni, Tariffa, Avgift, Gebyr, Poplatek, Opłata, Prowizja, Комиссия, 手续费,
+    Commissions, Brokerage, Provision, Courtage, Tax, Taxes, Tax amount, Withholding tax, Tax withheld, Withheld tax,
+    Stamp duty, Steuer, Steuern, Quellensteuer, Kapitalertragsteuer, Solidaritätszuschlag, Kirchensteuer`),
   balance:
     list(`Balance, Running balance, Running bal, Closing balance, Saldo, Kontostand, Solde, Current balance,
     Account balance, Ledger balance, Book balance, Booked balance, Ending balance, New balance, Balance after,

@@ -23,10 +23,13 @@ import type { StatementFigures } from "./statement-figures.ts";
 import type { Role } from "./statement-names.ts";
 
 const harmlessRoles: readonly (Role | "skip" | undefined)[] = ["reference", "id", "memo", "status"];
-const feeName = /\b(?:fees?|charges)\b|gebühr|commission/i;
+const feeName = /\b(?:fees?|charges)\b|gebühr|commission|withh[eo]ld/i;
 const balanceName = /balance|saldo|solde|kontostand/;
 /** Figures that are unreadable, or that do not follow, before a column is no longer taken for balances. */
 const missesMax = 50;
+
+const isNamedLikeFees = ({ name }: Column<Role>): boolean =>
+  feeName.test(name.replaceAll("_", " "));
 
 /** What the payments have in one column. */
 class Tally {
@@ -94,6 +97,11 @@ export class UnusedColumns {
     return this.tallies.map(({ column }) => column);
   }
 
+  /** They may be why the balances do not follow. */
+  get likelyFees(): Column<Role>[] {
+    return this.columns.filter((column) => column.role === undefined && isNamedLikeFees(column));
+  }
+
   /** @param units - What the payment adds to the account. */
   note(row: RawRow, units: bigint): void {
     const isPositive = units * this.figures.direction > 0n;
@@ -144,8 +152,8 @@ export class UnusedColumns {
     if (this.lacksBalance && (isNamed || (hits > 0 && 2 * hits >= misses)))
       return ["balance", "seems to hold balances", "they are not the account's"];
     const amount = this.file.column("amount");
-    const lacksFee = this.lacksBalance && !this.file.column("fee") && !(amount && isNet(amount));
-    if (lacksFee && tally.hasMoney && feeName.test(column.name.replaceAll("_", " ")))
+    const lacksFee = this.lacksBalance && !(amount && isNet(amount));
+    if (lacksFee && tally.hasMoney && isNamedLikeFees(column))
       return ["fee", "seems to hold fees", "the amounts include them"];
     return undefined;
   }
