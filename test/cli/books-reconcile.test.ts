@@ -329,6 +329,110 @@ test("corrected mistakes disappear, but a refund that the bank shows is matched"
   expect(await reconciled(`${usual}2024-03-31,30`)).toMatchObject({ agrees: true, reversals: 2 });
 });
 
+const debits = `${usual}2024-03-02,85,DD-4101\n2024-03-02,85,DD-4102\n`;
+
+async function collect(day: string, more: NewEntry = {}) {
+  for (const key of ["DD-4101", "DD-4102"]) await pay(key, day, 85, more);
+}
+const giveBack = (reverses: string, more: NewEntry = {}) =>
+  books.post(`back-${reverses.at(-1)}`, { date: "2024-03-12", reverses, ...more });
+
+test.each<[string, NewEntry, string]>([
+  ["its own reference", { tags: { reference: "RET-5521" } }, "RET-5521"],
+  ["the reference of its debit", {}, "DD-4102"],
+])("a return that the bank shows with its charge is found by %s", async (_, more, reference) => {
+  await collect("03-02");
+  await giveBack("DD-4102", more);
+  await pay("charge", "03-12", -3, { tags: { reference } });
+  // A corrected mistake with the same reference does not spoil the sum.
+  await pay("typo", "03-12", -4, { tags: { reference } });
+  await giveBack("typo");
+  expect((await reconciled(`${debits}2024-03-12,-88,${reference}`)).found).toEqual([]);
+  expect((await reconciled(`${debits}2024-03-12,-89,${reference}`)).agrees).toBe(false);
+});
+
+test("one row may return several debits, also of the days before the period", async () => {
+  await collect("03-02");
+  for (const key of ["DD-4101", "DD-4102"]) await giveBack(key);
+  const row = "2024-03-12,-170,,Returned DD-4101 DD-4102";
+  expect((await reconciled(debits + row)).found).toEqual([]);
+  expect((await reconciled(usual + row, ["--from=2024-03-04"])).found).toEqual([]);
+});
+
+test("a return and its charge that nothing links stay open, and are paired by hand", async () => {
+  await collect("03-02");
+  await giveBack("DD-4102");
+  await pay("charge", "03-12", -3);
+  const [text, file] = [`${debits}2024-03-12,-88`, `${path}.returns`];
+  expect((await reconciled(text, [...march, `--write-matches=${file}`])).found).toEqual([
+    "only_in_statement 6",
+    "only_in_books back-2",
+    "only_in_books charge",
+  ]);
+  writeFileSync(file, readFileSync(file, "utf8").replace(/,,(?=only_in)/g, ",1,"));
+  expect((await reconciled(text, [...march, `--matches=${file}`])).agrees).toBe(true);
+});
+
+test.each<[string, string, NewEntry, string]>([
+  ["in the period", "03-02", {}, "DD-4102"],
+  ["of an earlier month", "01-15", {}, "DD-4102"],
+  ["in a memo", "03-02", {}, "RET-1,Returned DD-4102"],
+  ["whose reversal has the row's reference", "03-02", { tags: { ref: "DD-4102" } }, "DD-4102"],
+  ["beside its batch", "03-02", {}, "B-77,Returned DD-4102"],
+])("a row that names a debit %s confirms only its reversal", async (_, day, more, texts) => {
+  await collect(day, { tags: { batch: "B-77" } });
+  const text = `${day === "03-02" ? debits : usual}2024-03-12,-85,${texts}`;
+  const { recorded } = await giveBack("DD-4101", more);
+  const wrong = [expect.stringMatching(/^reference_differs \d back-1$/)];
+  expect((await reconciled(text)).found).toEqual(wrong);
+  await giveBack("DD-4102", more);
+  await books.post("mended", { date: "2024-03-12", reverses: "back-1", ...more });
+  expect((await reconciled(text)).found).toEqual([]);
+  expect((await reconciled(text, [...march, `--known-at=${recorded}`])).found).toEqual(wrong);
+});
+
+test("the wrong reversal hides neither in a sum, nor behind an equal payment", async () => {
+  await collect("03-02");
+  const tags = { reference: "RET-5521" };
+  await pay("other", "03-11", -85);
+  await giveBack("DD-4101", { tags });
+  expect((await reconciled(`${debits}2024-03-11,-85,DD-4102\n2024-03-12,-85`)).found).toEqual([
+    "reference_differs 6 back-1",
+  ]);
+  await pay("charge", "03-12", -3, { tags });
+  const text = `${debits}2024-03-11,-85\n2024-03-12,-88,RET-5521,For DD-4102`;
+  expect((await reconciled(text)).found).toEqual(["reference_differs 7 back-1 charge"]);
+});
+
+test("a wrong reversal of long before the period is found too", async () => {
+  await collect("01-15");
+  await giveBack("DD-4101", { date: "2024-02-10", tags: { reference: "RET-5521" } });
+  const closing = [...march, "--closing-balance=1355.50"];
+  const row = "2024-03-12,-85,RET-5521,For DD-410";
+  expect((await reconciled(`${usual}${row}1`, closing)).agrees).toBe(true);
+  expect((await reconciled(`${usual}${row}2`, closing)).found).toEqual([
+    "reference_differs 4 back-1",
+  ]);
+});
+
+test("a partial refund of the wrong order is a finding", async () => {
+  await pay("order-41", "02-10", 50);
+  await pay("order-42", "02-11", 70);
+  await giveBack("order-41", { lines: [line(fees, "bank", 20)] });
+  const row = "2024-03-12,-20,,Refund of order 4";
+  expect((await reconciled(`${usual}${row}1`)).found).toEqual([]);
+  expect((await reconciled(`${usual}${row}2`)).found).toEqual(["reference_differs 4 back-1"]);
+});
+
+test("a number of the bank's own, or of a later payout, contradicts no reversal", async () => {
+  await collect("02-02", { tags: { payout: "po_1" } });
+  await giveBack("DD-4101");
+  await giveBack("DD-4102", { tags: { payout: "po_2" } });
+  await pay("order", "03-12", 100, { tags: { payout: "po_2" } });
+  const text = `${usual}2024-03-12,-85,DD-4177\n2024-03-13,15,po_2`;
+  expect((await reconciled(text)).found).toEqual([]);
+});
+
 test("a match may cross an end of the period, unless the figures then differ at a chosen end", async () => {
   const early = usual.replace("03-20", "03-19");
   expect((await reconciled(early, [])).agrees).toBe(true);

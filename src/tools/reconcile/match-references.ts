@@ -24,7 +24,8 @@ type Keys = (item: Item) => readonly string[];
 const exact: Keys = ({ references }) => references;
 const spelledOut: Keys = ({ mentions }) => mentions.filter(isReference).map(fullKey);
 const named: Keys = (item) => [...exact(item), ...item.mentions.filter(isReference).map(shortKey)];
-const specific: Keys = (item) => [
+/** All that can link an item with another. */
+export const specific: Keys = (item) => [
   ...exact(item),
   ...item.mentions.filter(isSpecific).map(shortKey),
 ];

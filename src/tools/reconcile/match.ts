@@ -6,7 +6,7 @@
  * - Each item of the period ends in exactly one list, or is netted with its reversal. An item outside the period
  *   is in a match only as a partner of one inside.
  * - Both sides of a match have the same sum.
- * - Only the user matches references that conflict.
+ * - Only the user matches references that conflict, or a reversal with a row that names another payment.
  * - No step compares every row with every entry, however many share an amount or a reference.
  */
 import {
@@ -17,12 +17,14 @@ import {
   filtered,
   type Group,
   groupsBy,
+  type Item,
   isPair,
   type Span,
 } from "./items.ts";
 import { matchReferences } from "./match-references.ts";
 import { hasConflict, seriesOf } from "./mentions.ts";
 import { netReversals } from "./net-reversals.ts";
+import { Originals } from "./originals.ts";
 import { pairByDate, pairInOrder } from "./pair-by-date.ts";
 import { Pool } from "./pool.ts";
 
@@ -32,7 +34,7 @@ export interface Matching {
   readonly byAmount: Group[];
   /** The same reference, but another amount. */
   readonly differing: Group[];
-  /** The same amount on nearby days, but references that conflict. */
+  /** The same amount, but references that conflict. */
   readonly conflicting: Group[];
   readonly ambiguous: Group[];
   /** Without a partner. */
@@ -62,6 +64,52 @@ function matchLines({ rows, entries }: Group, period: Span, days: number): Group
   );
 }
 
+/**
+ * Matches by reference again, with each reversal known by its original's references too. Its own come first, because a
+ * refund is not in the payout of its order.
+ */
+function matchInherited(pool: Pool, originals: Originals): Group[] {
+  const free = pool.free();
+  const real = new Map<Item, BookItem>();
+  const reversed = new Set(free.entries.map(({ reverses }) => reverses));
+  // An original that is on another statement would spoil the sum of its reversal and a charge.
+  const entries = free.entries
+    .filter((entry) => pool.isInside(entry) || !reversed.has(entry.key))
+    .map((entry) => {
+      const inherited = originals.inheritedBy(entry);
+      if (inherited.length === 0) return entry;
+      const heir = { ...entry, references: [...entry.references, ...inherited] };
+      real.set(heir, entry);
+      return heir;
+    });
+  const matches: Group[] = [];
+  if (real.size === 0) return matches;
+  for (const group of matchReferences(new Pool({ ...free, entries }, pool.period, pool.days))) {
+    if (group.entries.some((entry) => real.has(entry)))
+      pool.take(matches, {
+        ...group,
+        entries: group.entries.map((each) => real.get(each) ?? each),
+      });
+  }
+  return matches;
+}
+
+/** Makes findings of the matches in which the wrong payment was reversed. */
+export function withoutContradicted<
+  Some extends Pick<Matching, "byReference" | "byAmount" | "conflicting">,
+>(matching: Some, originals: Originals): Some {
+  const { byReference, byAmount, conflicting } = matching;
+  const wrong = new Set(
+    [...byReference, ...byAmount].filter((group) => originals.contradict(group)),
+  );
+  return {
+    ...matching,
+    byReference: byReference.filter((group) => !wrong.has(group)),
+    byAmount: byAmount.filter((group) => !wrong.has(group)),
+    conflicting: [...conflicting, ...wrong],
+  };
+}
+
 function takeDiffering(pool: Pool): Group[] {
   const differing: Group[] = [];
   for (const whole of groupsBy(pool.free(), (item) => item.references)) {
@@ -73,7 +121,7 @@ function takeDiffering(pool: Pool): Group[] {
 }
 
 /** Before the amounts are paired, so that two cheques cannot each hide behind an equal payment without a number. */
-function takeConflicting(pool: Pool): Group[] {
+function takeConflicting(pool: Pool, originals: Originals): Group[] {
   const conflicting: Group[] = [];
   for (const sameAmount of groupsBy(filtered(pool.free(), pool.isInside), (item) => [
     amountKey(item),
@@ -84,27 +132,29 @@ function takeConflicting(pool: Pool): Group[] {
         if (hasConflict(pair)) pool.take(conflicting, pair);
       }
     }
+    const { rows, entries } = pool.free(sameAmount);
+    const reversals = entries.filter(({ reverses }) => reverses !== undefined);
+    let next = 0;
+    for (const row of rows) {
+      while (next < reversals.length && reversals[next]!.day < row.day - pool.days) next += 1;
+      const reversal = reversals[next];
+      if (reversal === undefined) break;
+      const pair = { rows: [row], entries: [reversal] };
+      if (reversal.day > row.day + pool.days || !originals.contradict(pair)) continue;
+      pool.take(conflicting, pair);
+      next += 1;
+    }
   }
   return conflicting;
 }
 
-/**
- * @param days - How far apart the days of a match by amount may be.
- * @param pairByHand - Gets the items after reversals were netted, as the user saw them.
- */
-export function match(
-  given: Group,
-  period: Span,
-  days: number,
-  pairByHand = (_all: Group): Group[] => [],
-): Matching {
-  const [entries, reversals] = netReversals(given, period, days);
-  const pool = new Pool({ rows: given.rows, entries }, period, days);
+function matchAll(pool: Pool, originals: Originals, paired: readonly Group[] = []) {
+  const { period, days } = pool;
   const byHand: Group[] = [];
-  for (const group of pairByHand(pool.free())) pool.take(byHand, group);
-  const byReference = matchReferences(pool);
+  for (const group of paired) pool.take(byHand, group);
+  const byReference = [...matchReferences(pool), ...matchInherited(pool, originals)];
   const differing = takeDiffering(pool);
-  const conflicting = takeConflicting(pool);
+  const conflicting = takeConflicting(pool, originals);
 
   const byAmount: Group[] = [];
   const ambiguous: Group[] = [];
@@ -117,7 +167,7 @@ export function match(
     for (const rivals of paired.ambiguous) pool.take(ambiguous, rivals);
   }
   take(matchLines(pool.free(), period, days));
-  return {
+  const matching = {
     byHand,
     byReference,
     byAmount,
@@ -126,6 +176,65 @@ export function match(
     ambiguous,
     left: filtered(pool.free(), pool.isInside),
     around: filtered(pool.free(), (item) => !pool.isInside(item)),
-    reversals,
   };
+  return withoutContradicted(matching, originals);
+}
+
+/**
+ * The netted reversals that open rows need: one is in a row with a charge or other returns, or a row names its original
+ * as it was booked. Only what stays open is tried, so a mistake and its reversal never displace the right entry.
+ */
+function neededReversals(
+  given: Group,
+  netted: ReadonlySet<string>,
+  matches: readonly Group[],
+  matchOpen: (open: Group) => ReturnType<typeof matchAll>,
+): Set<string> {
+  const keysOf = ({ entries }: Group): string[] => entries.map(({ key }) => key);
+  const matchedRows = new Set(matches.flatMap(({ rows }) => rows));
+  const matched = new Set(matches.flatMap(keysOf));
+  const rows = given.rows.filter((row) => !matchedRows.has(row));
+  if (rows.length === 0) return new Set();
+  const entries = given.entries.filter(
+    ({ key, reverses = "" }) => !matched.has(key) && !(netted.has(key) && matched.has(reverses)),
+  );
+  const { byReference, byAmount, conflicting } = matchOpen({ rows, entries });
+  const groupOf = new Map(
+    [...byReference, ...byAmount, ...conflicting].flatMap((group) =>
+      keysOf(group).map((key) => [key, group] as const),
+    ),
+  );
+  const named = new Set(byReference.flatMap(keysOf));
+  const needed = entries.filter(
+    ({ key, reverses = "" }) =>
+      netted.has(key) &&
+      (groupOf.has(key) || named.has(reverses)) &&
+      groupOf.get(key) !== groupOf.get(reverses),
+  );
+  return new Set(needed.map(({ key }) => key));
+}
+
+/**
+ * @param days - How far apart the days of a match by amount may be.
+ * @param pairByHand - Gets the items after reversals were netted, as the user saw them.
+ */
+export function match(
+  given: Group,
+  period: Span,
+  days: number,
+  pairByHand?: (all: Group) => Group[],
+  originals = new Originals(period),
+): Matching {
+  const run = (all: Group, paired?: Group[]) =>
+    matchAll(new Pool(all, period, days), originals, paired);
+  let [entries, netted] = netReversals(given, period, days);
+  if (netted.size > 0) {
+    // The user's matches have no part in this, or they would change the entries that they were chosen from.
+    const first = run({ ...given, entries });
+    const kept = neededReversals(given, netted, [...first.byReference, ...first.byAmount], run);
+    if (kept.size > 0) [entries, netted] = netReversals(given, period, days, kept);
+    else if (pairByHand === undefined) return { ...first, reversals: netted.size };
+  }
+  const all = { ...given, entries };
+  return { ...run(all, pairByHand?.(all)), reversals: netted.size };
 }

@@ -12,16 +12,28 @@ import {
 /**
  * The bank never saw a mistake that was reversed, so the reversal is netted with its original. But it does show a
  * payment and its refund. So a reversal stays if a row needs it: one of its amount nearby, with no entry to spare.
- * @returns The entries that remain, and how many reversals were netted.
+ * @param kept - The keys of reversals that the statement shows in another way.
+ * @returns The entries that remain, and the keys of the reversals that were netted.
  */
-export function netReversals(all: Group, period: Span, days: number): [BookItem[], number] {
+export function netReversals(
+  all: Group,
+  period: Span,
+  days: number,
+  kept?: ReadonlySet<string>,
+): [BookItem[], Set<string>] {
   const inside = all.entries.filter((entry) => isWithin(entry, period));
   const keys = new Set(inside.map(({ reverses }) => reverses));
   const originals = new Map(
     inside.filter(({ key }) => keys.has(key)).map((entry) => [entry.key, { ...entry }]),
   );
-  if (originals.size === 0) return [all.entries, 0];
-  const reversals = inside.filter(({ reverses = "" }) => originals.has(reverses));
+  if (originals.size === 0) return [all.entries, new Set()];
+  const reversals = inside.filter(
+    ({ key, reverses = "" }) => originals.has(reverses) && !kept?.has(key),
+  );
+  // A reversal that was itself taken back is the likeliest mistake, so it drops out before an equal one that stands.
+  const isBounce = ({ reverses = "" }: BookItem): number =>
+    Number(originals.get(reverses)!.reverses !== undefined);
+  reversals.sort((a, b) => isBounce(b) - isBounce(a));
   const spare = new Map(reversals.map((entry) => [amountKey(entry), 0]));
   const count = (item: Item, step: number): void => {
     const key = amountKey(item);
@@ -48,11 +60,14 @@ export function netReversals(all: Group, period: Span, days: number): [BookItem[
       const { key, reverses = "" } = reversal;
       // The reversal of a netted reversal stands for the payment itself.
       if (netted.has(key) || netted.has(reverses) || !canNet(reversal)) continue;
-      originals.get(reverses)!.units += (originals.get(key) ?? reversal).units;
-      count(reversal, -1);
+      const [original, rest] = [originals.get(reverses)!, originals.get(key) ?? reversal];
+      count(rest, -1);
+      count(original, -1);
+      original.units += rest.units;
+      count(original, 1);
       netted.add(key);
     }
   }
   const entries = all.entries.map((entry) => originals.get(entry.key) ?? entry);
-  return [entries.filter(({ key, units }) => units !== 0n && !netted.has(key)), netted.size];
+  return [entries.filter(({ key, units }) => units !== 0n && !netted.has(key)), netted];
 }

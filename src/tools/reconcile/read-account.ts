@@ -101,28 +101,13 @@ function relevantTo(rows: readonly StatementItem[]) {
   };
 }
 
-/**
- * The entries that changed the balance, by day.
- * @param keeps - An entry is linked if it shares a reference with one of the rows.
- */
-export async function readEntries(
-  { books, name, sign, knownAt }: Account,
-  code: string,
-  span: Span,
-  rows: readonly StatementItem[],
-  keeps = (_item: BookItem, _isLinked: boolean): boolean => true,
-): Promise<BookItem[]> {
+/** Makes items of entries. It gives none for an entry that left the balance as it was. */
+function itemReader({ name, sign }: Account, code: string, rows: readonly StatementItem[]) {
   const relevant = relevantTo(rows);
-  const items: BookItem[] = [];
-  const filter = { account: name, from: dateOf(span.from), through: dateOf(span.through), knownAt };
-  const usage = new Usage(
-    `${name}, from ${filter.from} through ${filter.through},`,
-    "choose a shorter period, or fewer --days",
-  );
-  for await (const entry of books.entries(filter)) {
+  return (entry: Entry): { item: BookItem; isLinked: boolean } | undefined => {
     const changes = changesOf(entry, name, code).map((units) => sign * units);
     const units = changes.reduce((sum, change) => sum + change, 0n);
-    if (units === 0n) continue;
+    if (units === 0n) return undefined;
     const { key, reverses, settles = key, tags = {}, lines } = entry;
     const own = lines.filter(({ debit, credit }) => isUnder(debit, name) || isUnder(credit, name));
     const memo = shortened(entry.memo ?? own[0]?.memo ?? "");
@@ -139,22 +124,77 @@ export async function readEntries(
         { kind: "", value: referenceKey(memo), weight: "word" },
       ],
     );
-    const parts = changes.length > 1 ? changes : undefined;
     const item = {
       key,
       reverses,
-      parts,
+      isReversed: entry.state === "reversed",
+      parts: changes.length > 1 ? changes : undefined,
       day: dayNumber(entry.date),
       units,
       memo,
       references,
       mentions,
     };
-    if (!keeps(item, isLinked)) continue;
-    usage.add("entries", 1);
-    usage.add("lines", changes.length);
-    usage.addTexts(item, key, reverses ?? "");
-    items.push(item);
+    return { item, isLinked };
+  };
+}
+
+function count(usage: Usage, item: BookItem): void {
+  usage.add("entries", 1);
+  usage.add("lines", item.parts?.length ?? 1);
+  usage.addTexts(item, item.key, item.reverses ?? "");
+}
+
+/**
+ * The entries that changed the balance, by day.
+ * @param keeps - An entry is linked if it shares a reference with one of the rows.
+ */
+export async function readEntries(
+  account: Account,
+  code: string,
+  span: Span,
+  rows: readonly StatementItem[],
+  keeps = (_item: BookItem, _isLinked: boolean): boolean => true,
+): Promise<BookItem[]> {
+  const { books, name, knownAt } = account;
+  const read = itemReader(account, code, rows);
+  const items: BookItem[] = [];
+  const filter = { account: name, from: dateOf(span.from), through: dateOf(span.through), knownAt };
+  const usage = new Usage(
+    `${name}, from ${filter.from} through ${filter.through},`,
+    "choose a shorter period, or fewer --days",
+  );
+  for await (const entry of books.entries(filter)) {
+    const found = read(entry);
+    if (found === undefined || !keeps(found.item, found.isLinked)) continue;
+    count(usage, found.item);
+    items.push(found.item);
+  }
+  return items;
+}
+
+const lookupsAtOnce = 100;
+
+/** The same for the entries with these keys, whatever their days. */
+export async function lookUpEntries(
+  account: Account,
+  code: string,
+  keys: Iterable<string>,
+  rows: readonly StatementItem[],
+): Promise<BookItem[]> {
+  const { books, name, knownAt } = account;
+  const read = itemReader(account, code, rows);
+  const items: BookItem[] = [];
+  const usage = new Usage(`what was reversed in ${name}`, "choose a shorter period");
+  const all = [...keys];
+  for (let first = 0; first < all.length; first += lookupsAtOnce) {
+    const some = all.slice(first, first + lookupsAtOnce);
+    for (const entry of await Promise.all(some.map((key) => books.entry(key, { knownAt })))) {
+      const found = entry && read(entry);
+      if (found === undefined) continue;
+      count(usage, found.item);
+      items.push(found.item);
+    }
   }
   return items;
 }

@@ -28,12 +28,13 @@ import {
   type StatementItem,
   sumOf,
 } from "./items.ts";
-import { type Matching, match } from "./match.ts";
-import { matchReferences } from "./match-references.ts";
+import { type Matching, match, withoutContradicted } from "./match.ts";
+import { matchReferences, specific } from "./match-references.ts";
 import { MatchesFile, rowIds, writeMatches } from "./matches-file.ts";
 import { hasConflict, roleOf } from "./mentions.ts";
+import { Originals } from "./originals.ts";
 import { Pool } from "./pool.ts";
-import { type Account, findAccount, readEntries } from "./read-account.ts";
+import { type Account, findAccount, lookUpEntries, readEntries } from "./read-account.ts";
 import {
   type ApartRow,
   readStatement,
@@ -97,8 +98,10 @@ export interface Reconciliation {
   findings: Finding[];
 }
 
-/** How long a cheque of an earlier period may have been on its way. */
+/** How long a cheque of an earlier period may have been on its way, or a payment before it came back. */
 const outstandingDays = 180;
+
+const daysBefore = ({ from }: Span): Span => ({ from: from - outstandingDays, through: from - 1 });
 
 function periodOf({ rows, firstDay, lastDay, leftOut }: Statement, options: Period): Span {
   const from = options.from === undefined ? firstDay : dayNumber(options.from);
@@ -170,6 +173,29 @@ const excessAmong = (groups: readonly Group[], counts: (item: Item) => boolean):
   groups.reduce((sum, group) => sum + excessOf(filtered(group, counts)), 0n);
 
 /**
+ * Reads what the entries reverse, and which other payments the rows could mean.
+ * @param span - The days that `all` was read from. Those before it are read here.
+ */
+async function readOriginals(
+  account: Account,
+  code: string,
+  all: Group,
+  span: Span,
+): Promise<Originals> {
+  const originals = new Originals({ ...span, from: daysBefore(span).from });
+  const hasReversals = all.entries.some(({ reverses }) => reverses !== undefined);
+  if (!hasReversals || all.rows.every((row) => specific(row).length === 0)) return originals;
+  const unknown = originals.find(all.entries);
+  originals.find(all.entries, await lookUpEntries(account, code, unknown, all.rows));
+  await readEntries(account, code, daysBefore(span), all.rows, (entry) => {
+    originals.tally(entry);
+    return false;
+  });
+  for (const entry of all.entries) if (isWithin(entry, span)) originals.tally(entry);
+  return originals;
+}
+
+/**
  * Matches leftover rows by reference with much older entries, such as cheques that were cashed late. Last month's rent
  * has this month's reference too, so they count only if they bring the opening balances closer.
  * @param gap - What those differ by.
@@ -185,12 +211,12 @@ async function withOutstanding(
   const { left, around } = matching;
   const { rows } = left;
   if (gap === 0n || rows.length === 0) return matching;
-  const span = { from: period.from - days - outstandingDays, through: period.from - days - 1 };
+  const span = { from: period.from - days, through: period.through + days };
   const paired = new Set(matching.byHand.flatMap(({ entries }) => entries.map(({ key }) => key)));
   const older = await readEntries(
     account,
     code,
-    span,
+    daysBefore(span),
     rows,
     ({ key }, isLinked) => isLinked && !paired.has(key),
   );
@@ -200,9 +226,15 @@ async function withOutstanding(
   const found = matchReferences(pool);
   const rest = gap - excessAmong(found, ({ day }) => day < period.from);
   if (rest * rest >= gap * gap) return matching;
+  const originals = await readOriginals(account, code, { rows, entries }, span);
+  const { byReference, conflicting } = withoutContradicted(
+    { byReference: found, byAmount: [], conflicting: matching.conflicting },
+    originals,
+  );
   return {
     ...matching,
-    byReference: [...matching.byReference, ...found],
+    byReference: [...matching.byReference, ...byReference],
+    conflicting,
     left: pool.free(left),
     around: pool.free(around),
   };
@@ -271,7 +303,8 @@ async function compare(
   const entries = await readEntries(account, code, matches?.widened(span) ?? span, rows, keeps);
   const all = { rows, entries };
   const inside = filtered(all, (item) => isWithin(item, period));
-  const first = match(all, period, days, (netted) => matches?.matchesIn(netted) ?? []);
+  const originals = await readOriginals(account, code, all, span);
+  const first = match(all, period, days, matches?.matchesIn.bind(matches), originals);
   if (closing === undefined) {
     const figures = [sumOf(inside.entries), sumOf(inside.rows)] as const;
     return { period, inside, matching: first, figures, earlier: undefined };

@@ -1,0 +1,112 @@
+/**
+ * What the reversals of a reconciliation take back. A bank's row for a returned payment names that payment, whereas the
+ * books may say it only with `reverses`. So the original's references can confirm a match, or contradict it.
+ *
+ * Invariants:
+ * - A reference that no other payment has contradicts nothing, because banks give a return a number of its own.
+ * - Of the other payments, only a tally for each reference of the statement is kept.
+ */
+import {
+  type BookItem,
+  type Group,
+  type Item,
+  isWithin,
+  none,
+  type Span,
+  type StatementItem,
+} from "./items.ts";
+import { specific } from "./match-references.ts";
+import { hasConflict } from "./mentions.ts";
+
+/** The payments in one direction that have one reference, and that could still be reversed. */
+interface Payments {
+  count: number;
+  largest: bigint;
+  firstDay: number;
+}
+
+const isReceived = ({ units }: Item): boolean => units > 0n;
+const sizeOf = ({ units }: Item): bigint => (units < 0n ? -units : units);
+
+export class Originals {
+  private readonly byKey = new Map<string, BookItem>();
+  private readonly received = new Map<string, Payments>();
+  private readonly paid = new Map<string, Payments>();
+
+  /** @param tallied - The days whose entries are given to `tally`. */
+  constructor(private readonly tallied: Span) {}
+
+  /** Keeps those of the candidates that one of the entries reverses. @returns The keys of the originals still unknown. */
+  find(entries: readonly BookItem[], candidates = entries): Set<string> {
+    const wanted = new Set(
+      entries.flatMap(({ reverses }) =>
+        reverses === undefined || this.byKey.has(reverses) ? [] : reverses,
+      ),
+    );
+    for (const each of candidates) if (wanted.delete(each.key)) this.byKey.set(each.key, each);
+    return wanted;
+  }
+
+  tally(entry: BookItem): void {
+    if (entry.isReversed) return;
+    const tallies = isReceived(entry) ? this.received : this.paid;
+    for (const key of new Set(specific(entry))) {
+      const payments = tallies.get(key) ?? { count: 0, largest: 0n, firstDay: entry.day };
+      payments.count += 1;
+      if (sizeOf(entry) > payments.largest) payments.largest = sizeOf(entry);
+      payments.firstDay = Math.min(payments.firstDay, entry.day);
+      tallies.set(key, payments);
+    }
+  }
+
+  /** The references that an entry has through its original. */
+  inheritedBy(entry: BookItem): readonly string[] {
+    const original = this.originalOf(entry);
+    return original === undefined ? none : specific(original);
+  }
+
+  /** Whether a row of the group says that another payment was taken back than the books do. */
+  contradict({ rows, entries }: Group): boolean {
+    const reversals = entries.filter((entry) => this.originalOf(entry) !== undefined);
+    if (reversals.length === 0) return false;
+    // The reference of a payout names the orders in it, and not what its refunds take back.
+    const ofOthers = [false, true].map(
+      (side) => new Set(entries.filter((entry) => isReceived(entry) !== side).flatMap(specific)),
+    );
+    return reversals.some((reversal) =>
+      rows.some(
+        (row) =>
+          isReceived(row) === isReceived(reversal) &&
+          this.namesAnother(row, reversal, ofOthers[Number(isReceived(row))]!),
+      ),
+    );
+  }
+
+  private namesAnother(row: StatementItem, reversal: BookItem, ignored: Set<string>): boolean {
+    const original = this.originalOf(reversal)!;
+    const tallies = isReceived(reversal) ? this.paid : this.received;
+    const [keys, ofOriginal] = [specific(row), specific(original)];
+    // The fewer payments have a reference, the more it says: the number of a debit outranks that of its batch.
+    const itself = !original.isReversed && isWithin(original, this.tallied) ? 1 : 0;
+    const rivals = Math.min(
+      ...keys
+        .filter((key) => ofOriginal.includes(key))
+        .map((key) => (tallies.get(key)?.count ?? 0) - itself),
+    );
+    return keys.some((key) => {
+      const payments = tallies.get(key);
+      if (payments === undefined || ofOriginal.includes(key) || ignored.has(key)) return false;
+      const { count, largest, firstDay } = payments;
+      if (count > rivals || largest < sizeOf(reversal) || firstDay > row.day) return false;
+      // Several payments may have the number of a loan, but also that of the day's batch, which the reversal is in too.
+      return (
+        count === 1 ||
+        (!specific(reversal).includes(key) && hasConflict({ rows: [row], entries: [original] }))
+      );
+    });
+  }
+
+  private originalOf({ reverses }: BookItem): BookItem | undefined {
+    return reverses === undefined ? undefined : this.byKey.get(reverses);
+  }
+}
