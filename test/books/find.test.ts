@@ -70,6 +70,28 @@ test("an amount is that of a line, an account or the entry, exactly and in one c
   expect(await keysOf(books, { amount: "90071992547409931.01" })).toBe("huge");
 });
 
+test("a range includes both ends, and rounds nothing into it", async () => {
+  const { books } = await openShop();
+  const lines = [line(ada, bob, 45.99), line(bob, fees, 45.99), line(ada, fees, 4)];
+  await books.post("split", { lines });
+  await books.post("yen", { lines: [line("bank", fees, "46 JPY")] });
+  const cases = {
+    "45.99..46": "split yen",
+    "45..45.99": "split",
+    "45.5..46.5 JPY": "yen",
+    "45.991..45.999": "",
+    "49..50": "split",
+    "95..96": "split",
+    "50..95": "",
+    "0..3.99": "",
+    "99..1000 USD": "top-up",
+  };
+  for (const [amount, keys] of Object.entries(cases))
+    expect(await keysOf(books, { amount }), amount).toBe(keys);
+  for (const amount of ["5..4", "4..", "..5", "-4..5", "4...5", "4 USD..5 USD"])
+    expect(await codeOf(books.findEntries({ amount }).page()), amount).toBe("malformed");
+});
+
 test("a mistake is refused, and does not pass for nothing found", async () => {
   const { books } = await openShop();
   const codeFor = (search: unknown) => codeOf(books.findEntries(search as EntrySearch).page());

@@ -4,7 +4,7 @@ import { malformed, textOf } from "../input.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { AccountSearch, EntrySearch, NamedAccount } from "../types.ts";
 import { accountSource, entrySource } from "./lists.ts";
-import { amountMatcher, wordMatcher } from "./matchers.ts";
+import { type AmountRange, matchedAmount, rangeOf, wordMatcher } from "./matchers.ts";
 
 const textBytesMax = 256;
 
@@ -13,10 +13,10 @@ export async function entrySearch(
   { text = "", amount, ...filter }: EntrySearch,
 ) {
   const hasWords = wordMatcher(textOf("text", text, textBytesMax));
-  const hasAmount = amount === undefined ? () => true : await checkedAmount(channel, amount);
+  const range = amount === undefined ? null : await checkedRange(channel, amount);
   const matches = ({ key, memo, lines, tags = {} }: Entry): boolean =>
     hasWords([memo, ...lines.map((line) => line.memo)], [key, ...Object.values(tags)]) &&
-    hasAmount(lines);
+    (range === null || matchedAmount(range, lines) !== null);
   const source = await entrySource(channel, filter);
   return {
     source,
@@ -36,14 +36,14 @@ export async function accountSearch(channel: ReadChannel, { text = "", ...filter
   };
 }
 
-const amountPattern = /^[-+]?(\d{1,40})(?:\.(\d{1,40}))?(?: ([A-Za-z][\w.-]{0,23}))?$/;
-
-async function checkedAmount(channel: ReadChannel, amount: unknown) {
-  const [, whole, fraction = "", code] =
-    (typeof amount === "string" && amountPattern.exec(amount)) || [];
-  if (whole === undefined)
-    throw malformed("amount", 'a string such as "1250.50" or "1250.50 USD"', amount);
+async function checkedRange(channel: ReadChannel, amount: unknown): Promise<AmountRange> {
+  const range = typeof amount === "string" ? rangeOf(amount) : null;
+  if (range === null) {
+    const forms = '"1250.50" or "1250.50 USD", or a rising range such as "1200..1300"';
+    throw malformed("amount", `a string such as ${forms}`, amount);
+  }
+  const { code } = range;
   // A misspelt currency must not pass for "nothing found".
   if (code !== undefined) await channel.withChart((chart) => chart.currency(code));
-  return amountMatcher(whole, fraction, code);
+  return range;
 }

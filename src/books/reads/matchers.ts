@@ -40,32 +40,64 @@ export function wordMatcher(
   };
 }
 
+/** A bound for all currencies may have more decimals than this one. Then it allows no part of the smallest unit. */
+export function limitUnits(limit: string, decimals: number, bound: "min" | "max"): bigint {
+  const [whole, fraction = ""] = limit.split(".");
+  const units = BigInt(whole + fraction.padEnd(decimals, "0").slice(0, decimals));
+  if (!/[1-9]/.test(fraction.slice(decimals))) return units;
+  if (limit.startsWith("-")) return bound === "max" ? units - 1n : units;
+  return bound === "min" ? units + 1n : units;
+}
+
+/** Both ends are included. */
+export interface AmountRange {
+  readonly least: string;
+  readonly most: string;
+  /** Undefined for any currency. */
+  readonly code: string | undefined;
+}
+
+const digitsMax = 40;
+const number = String.raw`\d{1,${digitsMax}}(?:\.\d{1,${digitsMax}})?`;
+const rangePattern = new RegExp(
+  String.raw`^(?:[-+]?(${number})|(${number})\.\.(${number}))(?: ([A-Za-z][\w.-]{0,23}))?$`,
+);
+
+/** Reads `"49.99"` or `"40..50"`, with or without a currency. Null for other text, and for a range that runs backwards. */
+export function rangeOf(text: string): AmountRange | null {
+  const [, exact, least = exact, most = exact, code] = rangePattern.exec(text) ?? [];
+  if (least === undefined || most === undefined) return null;
+  const isInOrder = limitUnits(least, digitsMax, "min") <= limitUnits(most, digitsMax, "max");
+  return isInOrder ? { least, most, code } : null;
+}
+
+export interface MatchedAmount {
+  readonly code: string;
+  readonly units: bigint;
+  readonly decimals: number;
+}
+
 /**
- * A payment is often booked in parts, such as a net amount and its tax. So besides a line, the amount may be the entry's
- * total, or one account's debits, credits or change. Currencies are never added up.
- * @param code - Undefined for any currency.
+ * The first amount of an entry that lies in the range, or null. A payment is often booked in parts, such as a net amount
+ * and its tax. So it may be the entry's total, a line, or one account's debits, credits or change. Currencies are never
+ * added up.
  */
-export function amountMatcher(
-  whole: string,
-  fraction: string,
-  code: string | undefined,
-): (lines: readonly Line[]) => boolean {
-  const digits = fraction.replace(/0+$/, "");
-  return (lines) => {
-    const currencies = new Map<string, { wanted: bigint; moves: Move[] }>();
-    for (const { debit, credit, amount } of lines) {
-      const [number, currency] = amount.split(" ") as [string, string];
-      // The ledger's amounts have exactly their currency's decimals.
-      const [before, decimals = ""] = number.split(".");
-      if (currency !== (code ?? currency) || digits.length > decimals.length) continue;
-      if (!currencies.has(currency)) {
-        const wanted = BigInt(whole + digits.padEnd(decimals.length, "0"));
-        currencies.set(currency, { wanted, moves: [] });
-      }
-      currencies.get(currency)!.moves.push({ debit, credit, units: BigInt(before + decimals) });
-    }
-    return [...currencies.values()].some(({ wanted, moves }) => hasUnits(moves, wanted));
-  };
+export function matchedAmount(range: AmountRange, lines: readonly Line[]): MatchedAmount | null {
+  const currencies = new Map<string, { decimals: number; moves: Move[] }>();
+  for (const { debit, credit, amount } of lines) {
+    const [figure, code] = amount.split(" ") as [string, string];
+    if (code !== (range.code ?? code)) continue;
+    // The ledger's amounts have exactly their currency's decimals.
+    const [whole, fraction = ""] = figure.split(".");
+    if (!currencies.has(code)) currencies.set(code, { decimals: fraction.length, moves: [] });
+    currencies.get(code)!.moves.push({ debit, credit, units: BigInt(whole + fraction) });
+  }
+  for (const [code, { decimals, moves }] of currencies) {
+    const least = limitUnits(range.least, decimals, "min");
+    const units = unitsWithin(moves, least, limitUnits(range.most, decimals, "max"));
+    if (units !== undefined) return { code, units, decimals };
+  }
+  return null;
 }
 
 interface Move {
@@ -74,17 +106,22 @@ interface Move {
   readonly units: bigint;
 }
 
-function hasUnits(moves: readonly Move[], wanted: bigint): boolean {
-  if (moves.some(({ units }) => units === wanted)) return true;
+function unitsWithin(moves: readonly Move[], least: bigint, most: bigint): bigint | undefined {
   const total = moves.reduce((sum, { units }) => sum + units, 0n);
-  if (total <= wanted || wanted === 0n) return total === wanted;
+  if (total <= most) return total >= least ? total : undefined;
+  const fits = (units: bigint): boolean => least <= units && units <= most;
+  const line = moves.find(({ units }) => fits(units));
+  if (line) return line.units;
   const debits = new Map<string, bigint>();
   const credits = new Map<string, bigint>();
   for (const { debit, credit, units } of moves) {
     debits.set(debit, (debits.get(debit) ?? 0n) + units);
     credits.set(credit, (credits.get(credit) ?? 0n) + units);
   }
-  const isOn = (side: Map<string, bigint>, other: Map<string, bigint>): boolean =>
-    [...side].some(([name, sum]) => sum === wanted || sum - (other.get(name) ?? 0n) === wanted);
-  return isOn(debits, credits) || isOn(credits, debits);
+  // An account through which money only passes has no change to find.
+  const foundOn = (side: Map<string, bigint>, other: Map<string, bigint>) =>
+    [...side]
+      .flatMap(([name, sum]) => [sum, sum - (other.get(name) ?? 0n)])
+      .find((units) => units > 0n && fits(units));
+  return foundOn(debits, credits) ?? foundOn(credits, debits);
 }

@@ -67,7 +67,7 @@ const least = "The least available balance.";
 const greatest = "The greatest balance, counting what holds may add.";
 const bounds = { min: limitOf(least, orNull(text())), max: limitOf(greatest, orNull(text())) };
 
-const zone = text("It decides which day today is.", "Europe/Berlin");
+const zone = text("It decides which day today is. A new book requires it.", "Europe/Berlin");
 const fiscalYearStart = optional(text("The month and day on which a fiscal year begins.", "04-01"));
 const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
 const inherit = optional(

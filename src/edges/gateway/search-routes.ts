@@ -44,7 +44,7 @@ export const searchRoutes: readonly Route[] = [
         text: words("a memo, the key or a tag's value", "rent march"),
         amount: optional(
           text(
-            "Of a line, of the whole entry, or of one account in it. The currency may be left out.",
+            "Of a line, of the whole entry, or of one account in it. The currency may be left out. `10..15` is a range.",
             "12.50 USD",
           ),
         ),
