@@ -1,17 +1,9 @@
 /** Amounts are text or whole smallest units. Only a chart's coordinates are ever floats. */
+import { limitUnits, rangeOf } from "../src/books/reads/matchers.ts";
 import type { Money } from "../src/protocol/books/values.ts";
 
 /** Answers have exactly the currency's decimals. */
 export const unitsOf = (money: Money): bigint => BigInt(money.split(" ")[0]!.replace(".", ""));
-
-/** A limit for all currencies may have more decimals than this one. Then it allows no part of the smallest unit. */
-export function limitUnits(limit: string, decimals: number, bound: "min" | "max"): bigint {
-  const [whole, fraction = ""] = limit.split(".");
-  const units = BigInt(whole + fraction.padEnd(decimals, "0").slice(0, decimals));
-  if (!/[1-9]/.test(fraction.slice(decimals))) return units;
-  if (limit.startsWith("-")) return bound === "max" ? units - 1n : units;
-  return bound === "min" ? units + 1n : units;
-}
 
 export const currencyOf = (money: Money): string => money.split(" ")[1]!;
 
@@ -55,4 +47,72 @@ export function typedAmount(text: string, currencies: readonly string[]): string
   return (
     whole && whole.replace(/\D/g, "") + (fraction ? `.${fraction}` : "") + (code ? ` ${code}` : "")
   );
+}
+
+/** What a search for an amount asks the API, and how its heading says that. */
+export interface SoughtAmount {
+  amount: string;
+  title: string;
+  /** For a search that is narrower than `~`: the text that widens it. */
+  wider?: string;
+}
+
+const roughPercent = 5n;
+/** The most that a currency can have. */
+const decimalsMax = 18;
+
+/**
+ * `533.41` is exact, and `530-540` a range. `533` is what people remember of anything from 532.50 to 533.99, and `~533`
+ * may be some percent off. Undefined for other text.
+ */
+export function soughtAmount(
+  text: string,
+  currencies: readonly string[],
+): SoughtAmount | undefined {
+  const exact = typedAmount(text.replace(/^[~≈]/, ""), currencies);
+  if (exact === undefined) return typedRange(text, currencies);
+  const [number, code] = exact.split(" ") as [string, string?];
+  const [whole, fraction] = number.split(".");
+  const decimals = (fraction?.length ?? 0) + 2;
+  const units = limitUnits(number, decimals, "min");
+  const textOf = (scaled: bigint) => figure(scaled, decimals).replaceAll(",", "");
+  const range = (least: string, most: string) => `${least}..${most}${code ? ` ${code}` : ""}`;
+  if (/^[~≈]/.test(text)) {
+    const slack = (units * roughPercent) / 100n;
+    const amount = range(textOf(units - slack), textOf(units + slack));
+    return { amount, title: `an amount within ${roughPercent}% of ${exact}` };
+  }
+  const wider = `~${exact}`;
+  if (fraction !== undefined || units === 0n)
+    return { amount: exact, title: `the amount ${exact}`, wider };
+  const amount = range(textOf(units - 50n), `${whole}.${"9".repeat(decimalsMax)}`);
+  return { amount, title: `an amount of about ${exact}`, wider };
+}
+
+function typedRange(text: string, currencies: readonly string[]): SoughtAmount | undefined {
+  const ends = text.split(/\.\.|[-–]| to /).map((end) => typedAmount(end.trim(), currencies));
+  if (ends.length !== 2 || ends.includes(undefined)) return undefined;
+  const [[least, first], [most, code = first]] = ends.map((end) => end!.split(" ")) as [
+    string[],
+    string[],
+  ];
+  const unit = code ? ` ${code}` : "";
+  const amount = `${least}..${most}${unit}`;
+  if ((first ?? code) !== code || rangeOf(amount) === null) return undefined;
+  return { amount, title: `an amount from ${least} to ${most}${unit}` };
+}
+
+/** As in "1 200 USD to 1 300 USD". */
+const amountWordsMax = 7;
+
+/** The longest run of words that is an amount, or of equal ones the last, and the other words. */
+export function amountAmongWords(text: string, currencies: readonly string[]) {
+  const words = text.split(/\s+/);
+  for (let length = Math.min(words.length, amountWordsMax); length > 0; length -= 1) {
+    for (let start = words.length - length; start >= 0; start -= 1) {
+      const sought = soughtAmount(words.slice(start, start + length).join(" "), currencies);
+      if (sought) return { sought, text: words.toSpliced(start, length).join(" ") || undefined };
+    }
+  }
+  return undefined;
 }

@@ -27,6 +27,14 @@ export class Problem extends Error {
   }
 }
 
+/** The same request may succeed later. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof Problem && [0, 429, 502, 503, 504].includes(error.status);
+
+function unanswered(): never {
+  throw new Problem(0, "check your connection, and that the gateway is running");
+}
+
 const tokenItem = "pacioli-token";
 
 export const session = {
@@ -54,9 +62,7 @@ async function request(path: string, query: Query, signal: AbortSignal | null): 
     headers,
     signal,
     cache: "no-store",
-  }).catch(() => {
-    throw new Problem(0, "check your connection, and that the gateway is running");
-  });
+  }).catch(unanswered);
   if (response.ok) return response;
   if (response.status === 401 && token === session.token()) session.onRefused();
   const problem: { detail?: string } = await response.json().catch(() => ({}));
@@ -64,7 +70,7 @@ async function request(path: string, query: Query, signal: AbortSignal | null): 
 }
 
 export function getter(signal: AbortSignal): Get {
-  return async (path, query = {}) => (await request(path, query, signal)).json();
+  return async (path, query = {}) => (await request(path, query, signal)).json().catch(unanswered);
 }
 
 /** A link could not carry the token. A download that breaks off rejects, and saves nothing. */

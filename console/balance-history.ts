@@ -56,6 +56,6 @@ export async function balanceHistory(
   return history(step);
 }
 
-/** A group with accounts of both sides has no side of its own, so the page shows it as a trial balance does. */
-export const sideFor = (book: Book, name: string) =>
-  book.rules.isMixed(name) ? "debit" : undefined;
+/** A shared branch has the side of its limits. Another group with accounts of both sides is shown as in a trial balance. */
+export const sideFor = ({ rules }: Book, name: string) =>
+  rules.shared.sideOf(name) ?? (rules.isMixed(name) ? "debit" : undefined);

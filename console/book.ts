@@ -1,4 +1,8 @@
-/** The chosen book and currency, and the reads that several pages share. */
+/**
+ * The chosen book and currency, and the reads that several pages share.
+ *
+ * Invariant: a visit fixes one moment, which its reports, lists, searches and downloads all show.
+ */
 import { Rules } from "../src/protocol/books/rules.ts";
 import { currencyOf, figure } from "./amounts.ts";
 import type {
@@ -7,14 +11,16 @@ import type {
   Day,
   Entry,
   Get,
+  Moment,
   NamedAccount,
   Page,
   Query,
   Report,
   ReportKind,
+  StatementPage,
 } from "./api.ts";
 import { monthEnd, monthStart, today } from "./days.ts";
-import { period } from "./place.ts";
+import { here, period } from "./place.ts";
 
 type LockedChart = Chart & { lockedThrough?: Day };
 
@@ -37,6 +43,19 @@ export const depthOf = (name: string): number => (name === "" ? 0 : name.split("
 const bookPath = (...parts: string[]): string =>
   `v1/books/${parts.map(encodeURIComponent).join("/")}`;
 
+/** The oldest or newest entry. */
+const endOf = async (get: Get, book: string, order: string, account?: string) =>
+  (await get<Page<Entry>>(bookPath(book, "entries"), { order, account, limit: 1 })).items[0];
+
+/** The time of the ledger's last change. The statement of any one account is the cheapest read that tells it. */
+async function presentOf(get: Get, book: string, chart: Chart): Promise<Moment | undefined> {
+  const pattern = Object.keys(chart.accounts).find((each) => !/^\.+$/.test(each));
+  const [currency] = Object.keys(chart.currencies);
+  if (pattern === undefined || currency === undefined) return undefined;
+  const path = bookPath(book, "accounts", pattern.replaceAll("*", "x"), "statement");
+  return (await get<StatementPage>(path, { currency, exact: true, limit: 1 })).summary?.knownAt;
+}
+
 export class Book {
   readonly rules: Rules;
   readonly currency: string;
@@ -49,6 +68,8 @@ export class Book {
     currency: string | undefined,
     /** The dates of its first and last entry. */
     readonly days: readonly [Day, Day] | undefined,
+    /** Undefined only while the chart allows no entry. */
+    readonly knownAt: Moment | undefined,
   ) {
     this.rules = new Rules(chart);
     this.currency = currency ?? this.rules.currencies[0] ?? "";
@@ -56,21 +77,38 @@ export class Book {
   }
 
   /** The default currency is that of the oldest entry, since the chart's first may be unused. */
-  static async open(get: Get, name: string, currency: string | undefined): Promise<Book> {
-    const end = async (order: string) =>
-      (await get<Page<Entry>>(bookPath(name, "entries"), { order, limit: 1 })).items[0];
-    const [chart, oldest, newest] = await Promise.all([
-      get<LockedChart>(bookPath(name, "chart")),
-      end("oldest"),
-      end("newest"),
+  static async open(get: Get, name: string): Promise<Book> {
+    const { page, fields } = here();
+    const reading = get<LockedChart>(bookPath(name, "chart"));
+    const [chart, knownAt, oldest, newest] = await Promise.all([
+      reading,
+      fields["knownAt"] ?? fields["at"] ?? reading.then((read) => presentOf(get, name, read)),
+      endOf(get, name, "oldest"),
+      endOf(get, name, "newest"),
     ]);
+    const bookIn = (code: string | undefined) =>
+      new Book(name, chart, code, oldest && newest && [oldest.date, newest.date], knownAt);
+    if (fields["currency"]) return bookIn(fields["currency"]);
     const amount = oldest?.lines[0]?.amount;
-    return new Book(
-      name,
-      chart,
-      currency ?? (amount && currencyOf(amount)),
-      oldest && newest && [oldest.date, newest.date],
+    const book = bookIn(amount && currencyOf(amount));
+    const own = page === "account" && (await book.otherCurrencyOf(get, fields["name"] ?? ""));
+    return own ? bookIn(own) : book;
+  }
+
+  /** For a name that has no postings in this currency: the first that it has used. */
+  private async otherCurrencyOf(get: Get, name: string): Promise<string | undefined> {
+    if (this.rules.currencies.length < 2 || !this.rules.hasBranch(name)) return undefined;
+    const line = (await endOf(get, this.name, "oldest", name))?.lines.find(
+      ({ debit, credit }) => isUnder(debit, name) || isUnder(credit, name),
     );
+    if (line === undefined || currencyOf(line.amount) === this.currency) return undefined;
+    return (await this.totalsOf(get, name)).rows.length > 0 ? undefined : currencyOf(line.amount);
+  }
+
+  /** Whether another visit may show more. All books share one clock, so the change may be another book's. */
+  async isOutdated(get: Get): Promise<boolean> {
+    if (this.days === undefined) return (await endOf(get, this.name, "newest")) !== undefined;
+    return ((await presentOf(get, this.name, this.chart)) ?? "") > (this.knownAt ?? "");
   }
 
   path(...parts: string[]): string {
@@ -79,6 +117,11 @@ export class Book {
 
   figure(units: bigint): string {
     return figure(units, this.decimals);
+  }
+
+  /** The chosen period, at the moment of this visit. */
+  period() {
+    return { ...period(), knownAt: this.knownAt };
   }
 
   /** The chosen period, without the months before the first entry and after the last. It has at least one day. */
@@ -96,9 +139,18 @@ export class Book {
   }
 
   async titleOf(get: Get, name: string): Promise<string | undefined> {
-    if (!this.titles.has(name) && this.titles.size < titlesMax && this.rules.of(name) !== null)
-      this.titles.set(name, get(this.path("accounts", name)));
+    if (!this.titles.has(name) && this.titles.size < titlesMax && this.rules.of(name) !== null) {
+      const account = get<NamedAccount>(this.path("accounts", name));
+      this.titles.set(name, account);
+      account.catch(() => this.titles.delete(name));
+    }
     return (await this.titles.get(name))?.title ?? undefined;
+  }
+
+  /** Also tells in which other currencies the name has postings. */
+  totalsOf(get: Get, name: string): Promise<Report> {
+    const query = { under: name, depth: depthOf(name), limit: 1, titles: false };
+    return this.report(get, "trial-balance", { ...query, knownAt: this.knownAt });
   }
 
   entries(get: Get, query: Query): Promise<Page<Entry>> {

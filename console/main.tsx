@@ -5,12 +5,12 @@
  */
 import { type FunctionComponent, render } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { session } from "./api.ts";
+import { type Get, session } from "./api.ts";
 import { Book } from "./book.ts";
 import { momentText } from "./days.ts";
-import { useLoad } from "./load.ts";
+import { useLoad, useWatched } from "./load.ts";
 import { Account, Names } from "./pages/account.tsx";
-import { Cluster, Replicas, StatusContext, useStatus } from "./pages/cluster.tsx";
+import { Cluster, Replicas } from "./pages/cluster.tsx";
 import { Entries, Holds, OneEntry } from "./pages/entries.tsx";
 import { Overview } from "./pages/overview.tsx";
 import {
@@ -27,7 +27,8 @@ import { Search } from "./pages/search.tsx";
 import { Card, Empty, Heading, Loaded } from "./parts/basics.tsx";
 import { type BookList, Brand, Navigation } from "./parts/navigation.tsx";
 import { submitted, Toolbar } from "./parts/toolbar.tsx";
-import { changed, here, link } from "./place.ts";
+import { changed, here, link, malformedField, nameBook, revisit } from "./place.ts";
+import { useWatch } from "./watch.ts";
 
 const bookPages = new Map(
   Object.entries<FunctionComponent<{ book: Book }>>({
@@ -57,18 +58,41 @@ const ledgerPages = new Map(
   }),
 );
 
+async function defaultBook(get: Get): Promise<string | undefined> {
+  const names = (await get<BookList>("v1/books")).items.map(({ name }) => name);
+  return names.includes("main") ? "main" : names[0];
+}
+
+/** Null if the ledger has none. A chart grows, and pages judge names by it. So each visit reads it anew. */
+async function openBook(get: Get): Promise<Book | null> {
+  const named = here().fields["book"];
+  const name = named ?? (await defaultBook(get));
+  if (name === undefined) return null;
+  if (named === undefined) nameBook(name);
+  return Book.open(get, name);
+}
+
+/** Figures never change under the reader, so this only tells. A page without any shows the first ones by itself. */
+function useOutdated(book: Book | null | undefined): boolean {
+  const { visit, page, fields } = here();
+  const hasNews = async (get: Get, before?: boolean) =>
+    before || (book ? book.isOutdated(get) : (await defaultBook(get)) !== undefined);
+  const isWatched = book !== undefined && bookPages.has(page) && !fields["knownAt"];
+  const isOutdated = useWatched(isWatched ? hasNews : undefined, `${visit}`) ?? false;
+  useLayoutEffect(() => {
+    if (isOutdated && !book?.days) revisit();
+  }, [isOutdated]);
+  return isOutdated;
+}
+
 function Workspace() {
-  const { hash, page, fields } = here();
-  const books = useLoad((get) => get<BookList>("v1/books"));
-  const names = books.value?.items.map((each) => each.name) ?? [];
-  const name = fields["book"] ?? (names.includes("main") ? "main" : names[0]);
-  // A chart grows, and pages judge names by it. So each page reads it anew.
-  const opened = useLoad(
-    name === undefined ? undefined : (get) => Book.open(get, name, fields["currency"]),
-    hash,
-  );
+  const { visit, hash, page, fields } = here();
+  const name = fields["book"];
+  useWatch(visit);
+  const opened = useLoad(openBook, `${visit}`);
+  const isOutdated = useOutdated(opened.value);
   const lastBook = useRef<Book | undefined>(undefined);
-  if (opened.value || lastBook.current?.name !== name) lastBook.current = opened.value;
+  if (opened.value || lastBook.current?.name !== name) lastBook.current = opened.value ?? undefined;
 
   function content() {
     const LedgerPage = ledgerPages.get(page);
@@ -79,25 +103,22 @@ function Workspace() {
         <Heading title="No such page" about={<a href={link("overview")}>Go to the overview</a>} />
       );
     if (opened.value) return <BookPage book={opened.value} />;
-    if (name === undefined && books.value) {
-      return page === "search" ? <Search /> : <PlainOverview />;
-    }
-    const waiting = name === undefined ? books : opened;
+    if (opened.value === null) return page === "search" ? <Search /> : <PlainOverview />;
     return (
       <>
         <Card>
-          <Loaded<unknown> load={waiting}>{() => null}</Loaded>
+          <Loaded<unknown> load={opened}>{() => null}</Loaded>
         </Card>
-        {"error" in waiting && <Replicas />}
+        {"error" in opened && <Replicas />}
       </>
     );
   }
 
   return (
-    <StatusContext.Provider value={useStatus()}>
-      <Navigation books={books.value} name={name} />
+    <>
+      <Navigation name={name} />
       <div class="work">
-        <Toolbar book={lastBook.current} />
+        <Toolbar book={lastBook.current} isOutdated={isOutdated} />
         <main tabIndex={-1}>
           {name && bookPages.has(page) && <p class="printed">Book: {name}</p>}
           {fields["knownAt"] && (
@@ -106,12 +127,12 @@ function Workspace() {
               <a href={changed({ knownAt: undefined })}>Back to now</a>
             </p>
           )}
-          <div key={hash} class="page" data-place={hash}>
+          <div key={visit} class="page" data-place={hash}>
             {content()}
           </div>
         </main>
       </div>
-    </StatusContext.Provider>
+    </>
   );
 }
 
@@ -150,7 +171,7 @@ function SignIn({ refused, done }: { refused: boolean; done: () => void }) {
 }
 
 function Console() {
-  const [, setHash] = useState("");
+  const [, setVisit] = useState(0);
   const [door, setDoor] = useState<"open" | "locked" | "refused">("open");
   const [fault, forget] = useErrorBoundary();
   useLayoutEffect(() => {
@@ -160,18 +181,27 @@ function Console() {
     };
     addEventListener("hashchange", () => {
       forget();
-      setHash(location.href);
+      setVisit(here().visit);
       scrollTo(0, 0);
       // Arrow keys go through the options of a list, which must keep the focus.
       if (!(document.activeElement instanceof HTMLSelectElement))
         document.querySelector("main")?.focus({ preventScroll: true });
     });
+    // A browser does nothing for a link to the present URL.
+    addEventListener("click", ({ target, ctrlKey, metaKey, shiftKey, altKey }) => {
+      const isHere = target instanceof Element && target.closest("a")?.href === location.href;
+      if (isHere && !(ctrlKey || metaKey || shiftKey || altKey)) revisit();
+    });
   }, []);
-  if (fault) {
+  const [field, form] = malformedField() ?? [];
+  if (fault || field) {
     return (
       <main class="card alone">
         <Empty title="This address cannot be shown">
-          {String(fault)}. <a href="./">Go to the overview</a>
+          {field ? `Its “${field}” must be ${form}. ` : `${fault}. `}
+          <a href={field ? changed({ [field]: undefined }) : "./"}>
+            {field ? "Leave it out" : "Go to the overview"}
+          </a>
         </Empty>
       </main>
     );

@@ -1,7 +1,8 @@
 /** One name: an account with its statement, a group of accounts, or both. */
 import { useState } from "preact/hooks";
+import { limitUnits } from "../../src/books/reads/matchers.ts";
 import { limitIn } from "../../src/protocol/books/chart.ts";
-import { limitUnits, unitsOf } from "../amounts.ts";
+import { unitsOf } from "../amounts.ts";
 import {
   type Balance,
   type Get,
@@ -32,9 +33,9 @@ import {
 } from "../parts/basics.tsx";
 import { entryColumns } from "../parts/entry-table.tsx";
 import { Plot } from "../parts/plot.tsx";
-import { Pager, pageRows, Table } from "../parts/table.tsx";
+import { Paged, pageRows, Table } from "../parts/table.tsx";
 import { TitledAccount } from "../parts/titled-account.tsx";
-import { Tree } from "../parts/tree.tsx";
+import { OtherCurrencies, Tree } from "../parts/tree.tsx";
 import { here, link, period } from "../place.ts";
 import { balancesOf } from "./reports.tsx";
 
@@ -80,16 +81,21 @@ async function readStatement(get: Get, path: string, query: Query): Promise<Stat
 function Statement({ book, name, exact }: { book: Book; name: string; exact: boolean }) {
   const path = book.path("accounts", name, "statement");
   const query = {
-    ...period(),
+    ...book.period(),
     currency: book.currency,
     exact,
     side: sideFor(book, name),
     counterAccounts: true,
   };
   const { after } = here().fields;
-  const page = useLoad((get) =>
-    readStatement(get, path, { ...query, after, order: "newest", limit: pageRows }),
-  );
+  const page = useLoad(async (get) => {
+    const [rows, first] = await Promise.all([
+      readStatement(get, path, { ...query, after, order: "newest", limit: pageRows }),
+      // Only a first page has the summary.
+      after ? get<StatementPage>(path, { ...query, limit: 1 }) : undefined,
+    ]);
+    return { ...rows, summary: (first ?? rows).summary };
+  });
   const [showsAll, setShowsAll] = useState(false);
   const hidden = showsAll ? 0 : (page.value?.items.filter((row) => !changes(row)).length ?? 0);
   const signed = (units: bigint) =>
@@ -112,34 +118,35 @@ function Statement({ book, name, exact }: { book: Book; name: string; exact: boo
                 ))}
               </dl>
             )}
-            <Table<StatementRow>
-              rows={showsAll ? items : items.filter(changes)}
-              columns={[
-                ...entryColumns.slice(0, 2),
-                exact
-                  ? entryColumns[2]
-                  : ["Account", ({ accounts }) => nameList(book, accounts), "wide"],
-                [
-                  "Counter-account",
-                  ({ counterAccounts }) => nameList(book, counterAccounts),
-                  "wide",
-                ],
-                ["Change", ({ change }) => signed(unitsOf(change)), "number"],
-                ["Balance", ({ balance }) => book.figure(unitsOf(balance)), "number"],
-              ]}
-              empty={
-                hidden === 0 && <Empty title={`No ${book.currency} was posted in this period`} />
-              }
-            />
-            {hidden > 0 && (
-              <p class="note">
-                {hidden === 1 ? "1 entry changes" : `${hidden} entries change`} nothing.
-                <button type="button" onClick={() => setShowsAll(true)}>
-                  Show all
-                </button>
-              </p>
-            )}
-            <Pager next={next} />
+            <Paged next={next} at={book.knownAt}>
+              <Table<StatementRow>
+                rows={showsAll ? items : items.filter(changes)}
+                columns={[
+                  ...entryColumns.slice(0, 2),
+                  exact
+                    ? entryColumns[2]
+                    : ["Account", ({ accounts }) => nameList(book, accounts), "wide"],
+                  [
+                    "Counter-account",
+                    ({ counterAccounts }) => nameList(book, counterAccounts),
+                    "wide",
+                  ],
+                  ["Change", ({ change }) => signed(unitsOf(change)), "number"],
+                  ["Balance", ({ balance }) => book.figure(unitsOf(balance)), "number"],
+                ]}
+                empty={
+                  hidden === 0 && <Empty title={`No ${book.currency} was posted in this period`} />
+                }
+              />
+              {hidden > 0 && (
+                <p class="note">
+                  {hidden === 1 ? "1 entry changes" : `${hidden} entries change`} nothing.
+                  <button type="button" onClick={() => setShowsAll(true)}>
+                    Show all
+                  </button>
+                </p>
+              )}
+            </Paged>
           </>
         )}
       </Loaded>
@@ -164,23 +171,38 @@ function Settings({ book, account }: { book: Book; account: NamedAccount }) {
   ) : null;
 }
 
-/** Each limit stands beside the figure that it bounds. Both are the present ones, whatever the period. */
-function SharedLimit({ book, account }: { book: Book; account: NamedAccount }) {
-  const { shared, balances } = account;
+/** The figures that a branch's shared limits bound. They are the present ones, whatever the period. */
+function sharedFigures(book: Book, { shared, balances }: NamedAccount) {
   const { posted = "0", available = "0", incoming = "0" } = balances?.[book.currency] ?? {};
   const limit = (side: "min" | "max") => {
     const amount = limitIn(shared?.[side], book.currency);
-    return amount === null ? "None" : book.figure(limitUnits(amount, book.decimals, side));
+    return amount === null ? null : limitUnits(amount, book.decimals, side);
   };
+  const [least, most] = [unitsOf(available), unitsOf(posted) + unitsOf(incoming)];
+  return { least, most, min: limit("min"), max: limit("max") };
+}
+
+/** How far a branch is from each of its shared limits. */
+function roomsOf(book: Book, branch: NamedAccount): [label: string, units: bigint][] {
+  const { least, most, min, max } = sharedFigures(book, branch);
+  const rooms: [string, bigint][] = [];
+  if (min !== null) rooms.push([`Left now above the minimum of ${branch.name}`, least - min]);
+  if (max !== null) rooms.push([`Left now below the maximum of ${branch.name}`, max - most]);
+  return rooms;
+}
+
+/** Each limit stands beside the figure that it bounds. */
+function SharedLimit({ book, branch }: { book: Book; branch: NamedAccount }) {
+  const { least, most, min, max } = sharedFigures(book, branch);
   return (
-    <Card title={`Present shared limits in ${book.currency}`}>
+    <Card title={`Present shared limits in ${book.currency}`} aside={accountLink(branch.name)}>
       <Facts
         facts={{
-          Available: book.figure(unitsOf(available)),
-          "Shared minimum": limit("min"),
-          "Posted and incoming": book.figure(unitsOf(posted) + unitsOf(incoming)),
-          "Shared maximum": limit("max"),
-          "Counts as positive": `${capital(shared?.side ?? "")}s`,
+          "Posted less held": book.figure(least),
+          "Shared minimum": min === null ? "None" : book.figure(min),
+          "Posted and incoming": book.figure(most),
+          "Shared maximum": max === null ? "None" : book.figure(max),
+          "Counts as positive": `${capital(branch.shared?.side ?? "")}s`,
         }}
       />
     </Card>
@@ -194,33 +216,40 @@ const settingsOf = (get: Get, book: Book, name: string): Promise<NamedAccount | 
     throw error;
   });
 
-/** The highest name above this one that freezes the accounts below it. */
-async function frozenAbove(get: Get, book: Book, name: string): Promise<string | undefined> {
+/** Of the names above this one, the highest first. */
+async function settingsAbove(get: Get, book: Book, name: string): Promise<NamedAccount[]> {
   const above = await Promise.all(
     Array.from(name.matchAll(/:/g), ({ index }) => settingsOf(get, book, name.slice(0, index))),
   );
-  return above.find(
-    (each) => each?.frozenBelow || (each?.frozen && !each.exact?.includes("frozen")),
-  )?.name;
+  return above.filter((each) => each !== null);
 }
+
+const freezesBelow = ({ frozen, frozenBelow, exact }: NamedAccount) =>
+  frozenBelow || (frozen && !exact?.includes("frozen"));
 
 export function Account({ book }: { book: Book }) {
   const { name = "", through, knownAt, after } = here().fields;
   const { currency } = book;
   const rule = book.rules.of(name);
   const about = useLoad(async (get) => {
-    const [names, account, frozenBy] = await Promise.all([
+    const [names, account, above] = await Promise.all([
       get<Page<NamedAccount>>(book.path("accounts"), { under: name, limit: 2 }),
       settingsOf(get, book, name),
-      frozenAbove(get, book, name),
+      settingsAbove(get, book, name),
     ]);
     return {
       account,
-      frozenBy,
+      frozenBy: above.find(freezesBelow)?.name,
+      branches: [...above, ...(account ? [account] : [])].filter(({ shared }) => shared),
       single: rule !== null && names.items.every((each) => each.name === name),
     };
   });
-  const { account, frozenBy, single } = about.value ?? {};
+  const { account, frozenBy, branches = [], single } = about.value ?? {};
+  const rooms = branches.flatMap((branch) => roomsOf(book, branch));
+  // A group's tree names its other currencies.
+  const totals = useLoad(
+    single && book.rules.currencies.length > 1 ? (get) => book.totalsOf(get, name) : undefined,
+  );
   const balance = useLoad(
     about.value &&
       ((get) =>
@@ -245,6 +274,7 @@ export function Account({ book }: { book: Book }) {
   };
   const stepDays = history.value?.stepDays ?? 1;
   const incoming = balance.value?.incoming ? unitsOf(balance.value.incoming) : 0n;
+  const isLimited = rooms.length > 0 || limitIn(account?.max, currency) !== null;
   const parent = name.split(":").slice(0, -1).join(":");
   return (
     <>
@@ -299,7 +329,8 @@ export function Account({ book }: { book: Book }) {
             {(["posted", "held", "available"] as const).map((part) => (
               <Stat
                 key={part}
-                label={capital(part)}
+                // Under a limit, "available" would pass for what can be spent.
+                label={part === "available" && isLimited ? "Posted less held" : capital(part)}
                 unit={currency}
                 figure={balance.value && book.figure(unitsOf(balance.value[part]))}
               />
@@ -307,8 +338,14 @@ export function Account({ book }: { book: Book }) {
             {incoming > 0n && (
               <Stat label="Incoming" unit={currency} figure={book.figure(incoming)} />
             )}
+            {rooms.map(([label, units]) => (
+              <Stat key={label} label={label} unit={currency} figure={book.figure(units)} />
+            ))}
           </div>
-          {account?.shared && <SharedLimit book={book} account={account} />}
+          {totals.value && <OtherCurrencies report={totals.value} />}
+          {branches.map((branch) => (
+            <SharedLimit key={branch.name} book={book} branch={branch} />
+          ))}
           {charted && history.value !== null && (
             <Card title={stepDays === 1 ? "Daily balance" : `Balance every ${stepDays} days`}>
               <div class="chart">
@@ -348,7 +385,7 @@ export function NameTable({ accounts }: { accounts: readonly Named[] }) {
       rows={accounts}
       columns={[
         ["Account", ({ name = "" }) => accountLink(name)],
-        ["Title", ({ title }) => title, "wide"],
+        ["Title", ({ title }) => <bdi>{title}</bdi>, "wide"],
         ["Tags", ({ tags }) => tagLinks(tags), "wide"],
         [
           "Type",
@@ -376,10 +413,9 @@ export function Names({ book }: { book: Book }) {
       <Card>
         <Loaded load={page}>
           {({ items, next }) => (
-            <>
+            <Paged next={next}>
               <NameTable accounts={items} />
-              <Pager next={next} />
-            </>
+            </Paged>
           )}
         </Loaded>
       </Card>

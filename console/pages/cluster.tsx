@@ -1,42 +1,15 @@
-/** The health of the replicas. One poll serves the navigation and the pages. */
-import { createContext } from "preact";
-import { useContext, useEffect, useRef } from "preact/hooks";
-import { type Load, useLoad } from "../load.ts";
+/** The health of the replicas, as of the last check. */
+import { isOutage, Problem } from "../api.ts";
+import { momentText } from "../days.ts";
 import { Badge, Card, Heading, Loaded } from "../parts/basics.tsx";
 import { Table } from "../parts/table.tsx";
-
-interface Status {
-  healthy: boolean;
-  replicas: {
-    address: string;
-    role: string | null;
-    view: number | null;
-    lag: number | null;
-    version: string | null;
-    health: string;
-    reason: string;
-  }[];
-}
-
-const pollMs = 10_000;
-
-export const StatusContext = createContext<Load<Status>>({ retry() {} });
-
-/** Keeps the last answer until the next has come. */
-export function useStatus(): Load<Status> {
-  const load = useLoad((get) => get<Status>("v1/status"));
-  const last = useRef(load);
-  const done = "value" in load || "error" in load;
-  if (done) last.current = load;
-  useEffect(() => {
-    const timer = setInterval(() => done && !document.hidden && load.retry(), pollMs);
-    return () => clearInterval(timer);
-  }, [done, load.value, load.error]);
-  return last.current;
-}
+import { checkMs, checkNow, useCheck } from "../watch.ts";
 
 export function Health() {
-  const { value, error } = useContext(StatusContext);
+  const { value, error } = useCheck() ?? {};
+  if (error instanceof Problem && error.status === 0)
+    return <Badge tone="bad" text="does not answer" />;
+  if (isOutage(error)) return <Badge tone="bad" text="unavailable" />;
   if (value === undefined) return error ? <Badge tone="plain" text="unknown" /> : null;
   if (!value.healthy) return <Badge tone="bad" text="down" />;
   const whole = value.replicas.every(({ health }) => health === "ready");
@@ -44,9 +17,10 @@ export function Health() {
 }
 
 export function Replicas() {
+  const check = useCheck();
   return (
     <Card title="Replicas" aside={<Health />}>
-      <Loaded load={useContext(StatusContext)}>
+      <Loaded load={{ ...check, retry: checkNow }}>
         {({ replicas }) => (
           <Table
             rows={replicas}
@@ -68,13 +42,14 @@ export function Replicas() {
           />
         )}
       </Loaded>
+      {check && <p class="note">Last checked at {momentText(check.at)}.</p>}
     </Card>
   );
 }
 
 export const Cluster = () => (
   <>
-    <Heading title="Cluster" about={`Checked every ${pollMs / 1000} seconds`} />
+    <Heading title="Cluster" about={`Checked every ${checkMs / 1000} seconds`} />
     <Replicas />
   </>
 );

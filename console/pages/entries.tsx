@@ -17,7 +17,7 @@ import {
   tagLinks,
 } from "../parts/basics.tsx";
 import { EntryTable, lineTotals, stateBadge } from "../parts/entry-table.tsx";
-import { type Column, Pager, pageRows, Table } from "../parts/table.tsx";
+import { type Column, Paged, pageRows, Table } from "../parts/table.tsx";
 import { TitledAccount } from "../parts/titled-account.tsx";
 import { changed, here, link, period } from "../place.ts";
 
@@ -33,7 +33,7 @@ export const GeneralLedger = ({ book, account }: { book: Book; account?: string 
     label="Download general ledger"
     name={`${book.name}-general-ledger`}
     path={book.path("general-ledger")}
-    query={{ ...period(), account }}
+    query={{ ...book.period(), account }}
   />
 );
 
@@ -49,7 +49,7 @@ function Journal({
   last?: Column<Entry>[];
 }) {
   const { account, tag, after } = here().fields;
-  const query = { ...period(), account, tag, ...filter };
+  const query = { ...book.period(), account, tag, ...filter };
   const page = useLoad((get) => book.entries(get, { ...query, after, limit: pageRows }));
   const name = title.toLowerCase();
   return (
@@ -69,14 +69,13 @@ function Journal({
       <Card>
         <Loaded load={page}>
           {({ items, next }) => (
-            <>
+            <Paged next={next} at={book.knownAt}>
               <EntryTable
                 {...table}
                 entries={items}
                 empty={<Empty title={`No ${name} in this period`} />}
               />
-              <Pager next={next} />
-            </>
+            </Paged>
           )}
         </Loaded>
       </Card>
@@ -226,7 +225,7 @@ export function OneEntry({ book }: { book: Book }) {
   const load = useLoad(async (get) => (key ? book.entry(get, key) : undefined));
   return (
     <>
-      <Heading title={key ?? "Entry"} about={load.value?.memo ?? "Entry"} />
+      <Heading title={key ?? "Entry"} about={<bdi>{load.value?.memo ?? "Entry"}</bdi>} />
       <Loaded load={load}>
         {(entry) =>
           entry ? (

@@ -23,7 +23,7 @@ function Activity({ book }: { book: Book }) {
   const earliest = (months: number) => monthStart(through, 1 - barsMax * months);
   const columns = from >= earliest(1) ? "month" : from >= earliest(3) ? "quarter" : "year";
   const load = useLoad(async (get) => {
-    const dates = { ...period(), from: from < earliest(12) ? earliest(12) : from, through };
+    const dates = { ...book.period(), from: from < earliest(12) ? earliest(12) : from, through };
     const report = await book.report(get, "income", {
       ...dates,
       ...totalsOnly,
@@ -57,13 +57,12 @@ function Activity({ book }: { book: Book }) {
 }
 
 export function Overview({ book }: { book: Book }) {
-  const latest = useLoad((get) => book.entries(get, { ...period(), limit: 8 }));
+  const latest = useLoad((get) => book.entries(get, { ...book.period(), limit: 8 }));
   const totals = useLoad(async (get) => {
-    const query = { ...period(), ...totalsOnly };
+    const query = { ...book.period(), ...totalsOnly };
     const all = await book.report(get, "trial-balance", query);
     const income = await book.report(get, "income", {
       ...query,
-      knownAt: all.knownAt,
       excludeTag: excludedTags(),
       otherCurrencies: false,
     });

@@ -1,11 +1,11 @@
 /** Plain accounts and transfers. They have no currency and no effective date, so the period selects by time, in UTC. */
 import type { ComponentChildren as Children } from "preact";
 import { figure } from "../amounts.ts";
-import type { Page, Query } from "../api.ts";
+import { type Page, type Query, session } from "../api.ts";
 import { dayMs, momentText, periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
 import { Badge, Card, capital, Empty, Facts, Heading, Loaded, Stat } from "../parts/basics.tsx";
-import { type Column, Pager, pageRows, Table } from "../parts/table.tsx";
+import { type Column, Paged, pageRows, Table } from "../parts/table.tsx";
 import { here, link, period } from "../place.ts";
 import { Replicas } from "./cluster.tsx";
 
@@ -128,10 +128,9 @@ function List<T>({
   return (
     <Loaded load={page}>
       {({ items, next }) => (
-        <>
+        <Paged next={next}>
           <Table rows={items} columns={columns} empty={<Empty title={none} />} />
-          <Pager next={next} />
-        </>
+        </Paged>
       )}
     </Loaded>
   );
@@ -169,17 +168,30 @@ export const Transfers = () => (
   </>
 );
 
+/** Two commands for a shell, which define a book and post to it. */
+function firstSteps(): string {
+  const book = new URL("v1/books/main", location.href).href.replaceAll("'", "%27");
+  const token = session.token() === null ? "" : ' -H "Authorization: Bearer $TOKEN"';
+  const put = (path: string, body: object) =>
+    `curl -X PUT${token} '${book}/${path}' \\\n  --json '${JSON.stringify(body)}'\n`;
+  const accounts = { bank: { type: "asset" }, sales: { type: "income" } };
+  const lines = [{ debit: "bank", credit: "sales", amount: "12.50 USD" }];
+  return (
+    put("chart", { zone: "UTC", currencies: { USD: 2 }, accounts }) +
+    put("entries/sale-1", { memo: "First sale", lines })
+  );
+}
+
 export const PlainOverview = () => (
   <>
-    <Heading
-      title="Overview"
-      about={
-        <>
-          This ledger has no books yet. <a href={link("api")}>Define a chart</a> for named accounts
-          and reports.
-        </>
-      }
-    />
+    <Heading title="Overview" about="This ledger has no books yet." />
+    <Card title="Start a book" aside={<a href={link("api")}>All operations</a>}>
+      <p class="nothing">
+        Paste this into a terminal. It defines a chart of accounts and posts an entry, which this
+        page then shows.
+      </p>
+      <pre class="note">{firstSteps()}</pre>
+    </Card>
     <Card title="Latest transfers">
       <TransferList limit={10} />
     </Card>

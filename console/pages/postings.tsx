@@ -11,7 +11,7 @@ import { addDays, periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
 import { Card, Empty, Failure, Heading, Loaded, Stat } from "../parts/basics.tsx";
 import { entryColumns } from "../parts/entry-table.tsx";
-import { Pager, pageRows, Table } from "../parts/table.tsx";
+import { Paged, pageRows, Table } from "../parts/table.tsx";
 import { TitledAccount } from "../parts/titled-account.tsx";
 import { excludedTags, here, period } from "../place.ts";
 
@@ -24,18 +24,21 @@ const partTitles = new Map([
 ]);
 
 /** Null for the time before all entries. */
-function datesOf(part: string): Period | null {
-  // `at` is the moment of the report, which later entries must not change.
-  const { from, through, knownAt = here().fields["at"] } = period();
+function datesOf({ knownAt }: Book, part: string): Period | null {
+  // A column has its own `days`, which must not become the period of other pages.
+  const days = here().fields["days"]?.split("..");
+  const { from, through } = days
+    ? { from: days[0] || undefined, through: days[1] || undefined }
+    : period();
   if (part === "opening") return from ? { through: addDays(from, -1), knownAt } : null;
   return part === "closing" ? { through, knownAt } : { from, through, knownAt };
 }
 
 export function Postings({ book }: { book: Book }) {
-  const { account = "", part = "change", exact, without, after } = here().fields;
+  const { account = "", part = "change", exact, all, without, after } = here().fields;
   const types = (here().fields["types"] ?? "").split(",") as AccountType[];
-  const dates = datesOf(part);
-  const excludeTag = excludedTags();
+  const dates = datesOf(book, part);
+  const excludeTag = all ? undefined : excludedTags();
   const counts = (name: string) =>
     (exact ? name === account : isUnder(name, account)) &&
     types.some((type) => type === book.rules.of(name)?.type);
@@ -109,7 +112,7 @@ export function Postings({ book }: { book: Book }) {
           <>
             {subject}
             {exact && ", posted directly"} · {periodText(dates ?? {})}
-            {without && ` · Without ${without}`}
+            {excludeTag && ` · Without ${without}`}
           </>
         }
       />
@@ -127,7 +130,7 @@ export function Postings({ book }: { book: Book }) {
       <Card>
         <Loaded load={useLoad(read)}>
           {({ rows, next }) => (
-            <>
+            <Paged next={next} at={book.knownAt}>
               <Table<(typeof rows)[number]>
                 rows={rows}
                 columns={[
@@ -144,8 +147,7 @@ export function Postings({ book }: { book: Book }) {
                   </tr>
                 }
               />
-              <Pager next={next} />
-            </>
+            </Paged>
           )}
         </Loaded>
       </Card>

@@ -1,6 +1,6 @@
 /** The three reports and the list of accounts, which are the same tree with other columns. */
 import type { ComponentChildren as Children } from "preact";
-import { yearStartOf } from "../../src/books/reports/fiscal-year.ts";
+import { partsOf, yearStartOf } from "../../src/books/reports/fiscal-year.ts";
 import { sum, unitsOf } from "../amounts.ts";
 import type { Period, Query, Report } from "../api.ts";
 import { type Book, typeTitles } from "../book.ts";
@@ -8,10 +8,11 @@ import { dayText, periodText, spanText } from "../days.ts";
 import { Card, Download, Heading } from "../parts/basics.tsx";
 import { submitted } from "../parts/toolbar.tsx";
 import { type FootRow, type Measure, type Sheet, Tree } from "../parts/tree.tsx";
-import { changed, excludedTags, go, here, period } from "../place.ts";
+import { changed, excludedTags, go, here } from "../place.ts";
 import { GeneralLedger } from "./entries.tsx";
 
 const earningTypes = "income,expense";
+const intervals = ["month", "quarter", "year"] as const;
 
 function SheetPage(props: {
   title: string;
@@ -64,9 +65,7 @@ function Layout({ children }: { children?: Children }) {
     <div class="layout">
       <nav class="choices" aria-label="Columns">
         {choice("Total", !columns, { columns: undefined })}
-        {["month", "quarter", "year"].map((unit) =>
-          choice(`By ${unit}`, columns === unit, { columns: unit }),
-        )}
+        {intervals.map((unit) => choice(`By ${unit}`, columns === unit, { columns: unit }))}
       </nav>
       {choice("Beside the year before", Boolean(previousYear), {
         previousYear: previousYear ? undefined : true,
@@ -76,14 +75,26 @@ function Layout({ children }: { children?: Children }) {
   );
 }
 
-/** Columns need a period with both ends. An open one gets those of the entries, so that old books show figures too. */
+/** As many as the API gives. */
+const columnsMax = 120;
+
+/**
+ * Columns need a period with both ends. An open one gets those of the entries, as far back as the columns reach. Without
+ * columns, the year before stands beside the last fiscal year.
+ */
 function columnQuery(book: Book): Query | undefined {
-  const { columns, previousYear, from, knownAt } = here().fields;
+  const { columns, previousYear, from } = here().fields;
   if (!columns && !previousYear) return undefined;
+  const { fiscalYearStart } = book.chart;
   const active = book.activePeriod();
-  const { through = active.through } = period();
-  const start = yearStartOf(columns === "year" ? active.from : through, book.chart.fiscalYearStart);
-  return { from: from ?? start, through, knownAt, columns, previousYear };
+  const { through = active.through, knownAt } = book.period();
+  const interval = intervals.find((each) => each === columns);
+  const years = { ...active, from: yearStartOf(active.from, fiscalYearStart) };
+  const [first] = [...(interval ? partsOf(years, interval, fiscalYearStart) : [])]
+    .filter((part) => part.through >= active.from)
+    .slice(-columnsMax);
+  const start = from ?? first?.from ?? yearStartOf(through, fiscalYearStart);
+  return { from: start, through, knownAt, columns, previousYear };
 }
 
 type Part = "opening" | "debits" | "credits" | "closing" | "change";
@@ -104,7 +115,7 @@ const columnsOf = ({ columns }: Report, part: Part): Measure[] | undefined =>
   }));
 
 export function balancesOf(book: Book): Sheet {
-  const { through, knownAt } = period();
+  const { through, knownAt } = book.period();
   return {
     book,
     kind: "trial-balance",
@@ -178,7 +189,7 @@ export function Income({ book }: { book: Book }) {
   const sheet: Sheet = {
     book,
     kind: "income",
-    query: { ...(columnQuery(book) ?? period()), excludeTag: excludedTags() },
+    query: { ...(columnQuery(book) ?? book.period()), excludeTag: excludedTags() },
     measuresOf: (report) => [
       ...(columnsOf(report, "change") ?? [measure(report, "Amount", "change")]),
       ...(columns ? totalsOf(report) : []),
@@ -206,20 +217,28 @@ export function TrialBalance({ book }: { book: Book }) {
   const sheet: Sheet = {
     book,
     kind: "trial-balance",
-    query: period(),
-    measuresOf: (report) => [
-      ...(report.from ? [measure(report, "Opening", "opening")] : []),
-      measure(report, "Debits", "debits"),
-      measure(report, "Credits", "credits"),
-      measure(report, "Closing", "closing"),
-    ],
-    footOf: ({ totals }) => [
-      [
-        "Total",
-        ({ of, filter: { part } }) =>
-          part === "debits" || part === "credits" ? [sum(totals.map(of)), { types }] : null,
+    query: columnQuery(book) ?? book.period(),
+    measuresOf: (report) =>
+      columnsOf(report, "closing") ?? [
+        ...(report.from ? [measure(report, "Opening", "opening")] : []),
+        measure(report, "Debits", "debits"),
+        measure(report, "Credits", "credits"),
+        measure(report, "Closing", "closing"),
       ],
-    ],
+    footOf: ({ totals, columns }) =>
+      columns
+        ? []
+        : [
+            [
+              "Total",
+              ({ of, filter: { part } }) =>
+                part === "debits" || part === "credits" ? [sum(totals.map(of)), { types }] : null,
+            ],
+          ],
   };
-  return <SheetPage title="Trial balance" sheet={sheet} actions={<GeneralLedger book={book} />} />;
+  return (
+    <SheetPage title="Trial balance" sheet={sheet} actions={<GeneralLedger book={book} />}>
+      <Layout />
+    </SheetPage>
+  );
 }

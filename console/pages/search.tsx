@@ -1,18 +1,23 @@
 /**
  * One text is tried as a key, a name, a tag and an id, by index: a bare word is put in for the `*` of the chart's
  * patterns, and taken as the value of the tags that the latest entries have. Scans then look for it in memos, amounts,
- * names and titles. With an amount or an account beside the text, only entries are searched.
+ * names and titles, and for an amount among its words. With an amount or an account beside the text, only entries are searched.
  */
-import { wordMatcher } from "../../src/books/reads/matchers.ts";
-import { typedAmount } from "../amounts.ts";
-import { type Entry, type Get, type NamedAccount, type Page, Problem, type Query } from "../api.ts";
+import {
+  type AmountRange,
+  matchedAmount,
+  rangeOf,
+  wordMatcher,
+} from "../../src/books/reads/matchers.ts";
+import { amountAmongWords, type SoughtAmount, soughtAmount } from "../amounts.ts";
+import { type Entry, type Get, type NamedAccount, type Page, Problem } from "../api.ts";
 import type { Book } from "../book.ts";
 import { periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
 import { Card, Empty, Heading, Loaded } from "../parts/basics.tsx";
-import { EntryTable } from "../parts/entry-table.tsx";
+import { amountLine, EntryTable, lineTotals, stateBadge } from "../parts/entry-table.tsx";
 import { Scan } from "../parts/scan.tsx";
-import { pageRows, Table } from "../parts/table.tsx";
+import { type Column, pageRows, Table } from "../parts/table.tsx";
 import { submitted } from "../parts/toolbar.tsx";
 import { changed, go, here, link, period } from "../place.ts";
 import { NameTable } from "./account.tsx";
@@ -64,7 +69,7 @@ async function findTags(get: Get, book: Book, text: string) {
   return Promise.all(
     tags.slice(0, guessesMax).map(async (tag) => {
       const [entries, accounts] = await Promise.all([
-        book.entries(get, { ...period(), tag, limit }).catch(miss),
+        book.entries(get, { ...book.period(), tag, limit }).catch(miss),
         get<Page<NamedAccount>>(book.path("accounts"), { tag, limit }).catch(miss),
       ]);
       return { tag, entries: entries?.items ?? [], accounts: accounts?.items ?? [] };
@@ -134,19 +139,49 @@ function AccountScan({ book, text }: { book: Book; text: string }) {
   );
 }
 
-function EntryScan({ book, search }: { book: Book; search: Query }) {
-  const { text, amount } = search;
+/** The last columns of a search by amount. An entry's total may be far from the part of it that matched. */
+const matchColumns = (range: AmountRange): Column<Entry>[] => [
+  ["State", stateBadge, "tight wide"],
+  [
+    "Matching amount",
+    ({ lines }) => {
+      const matched = matchedAmount(range, lines);
+      return matched && amountLine(matched);
+    },
+    "number",
+  ],
+  ["Total", ({ lines }) => lineTotals(lines), "number wide muted"],
+];
+
+function EntryScan(props: { book: Book; text: string | undefined; sought?: SoughtAmount }) {
+  const { book, text, sought } = props;
+  const { account } = here().fields;
+  const range = sought && rangeOf(sought.amount);
   return (
     <Scan<Entry>
-      title={["Entries", amount && `with the amount ${amount}`, text && `that mention “${text}”`]
+      title={["Entries", sought && `with ${sought.title}`, text && `that mention “${text}”`]
         .filter(Boolean)
         .join(" ")}
       what="entries"
       path={book.path("search", "entries")}
-      query={{ ...period(), ...search, order: "newest" }}
+      query={{ ...book.period(), text, account, amount: sought?.amount, order: "newest" }}
       rows={pageRows}
+      advice={
+        sought?.wider && (
+          <>
+            Try <a href={changed({ q: text, amount: sought.wider })}>{sought.wider}</a> for amounts
+            near it, or type a range with a dash.
+          </>
+        )
+      }
     >
-      {(entries, noMatch) => <EntryTable entries={entries} empty={noMatch} />}
+      {(entries, noMatch) => (
+        <EntryTable
+          entries={entries}
+          last={range ? matchColumns(range) : undefined}
+          empty={noMatch}
+        />
+      )}
     </Scan>
   );
 }
@@ -159,7 +194,7 @@ function Conditions() {
         Words <input name="q" defaultValue={q} placeholder="From the memo" />
       </label>
       <label>
-        Amount <input name="amount" defaultValue={amount} placeholder="Any" />
+        Amount <input name="amount" defaultValue={amount} placeholder="533.41, ~533 or 530-540" />
       </label>
       <label>
         In account <input name="account" defaultValue={account} placeholder="Any" />
@@ -173,14 +208,19 @@ function Conditions() {
 
 function Scans({ book }: { book: Book }) {
   const { q: text, amount, account } = here().fields;
-  const typed = typedAmount(amount ?? text ?? "", book.rules.currencies);
-  if (amount) return <EntryScan book={book} search={{ text, account, amount: typed ?? amount }} />;
+  const { currencies } = book.rules;
+  if (amount) {
+    // The API says what is wrong with any other text.
+    const sought = soughtAmount(amount, currencies) ?? { amount, title: `the amount ${amount}` };
+    return <EntryScan book={book} text={text} sought={sought} />;
+  }
   if (!text) return null;
+  const parts = amountAmongWords(text, currencies);
   return (
     <>
       {!account && <AccountScan book={book} text={text} />}
-      {typed && <EntryScan book={book} search={{ account, amount: typed }} />}
-      <EntryScan book={book} search={{ account, text }} />
+      {parts && <EntryScan book={book} {...parts} />}
+      <EntryScan book={book} text={text} />
     </>
   );
 }

@@ -4,6 +4,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { downloadCsv, Problem, type Query, type Tags } from "../api.ts";
 import type { Load } from "../load.ts";
 import { link } from "../place.ts";
+import { silence } from "../watch.ts";
 
 export const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
@@ -14,7 +15,9 @@ export function Heading(props: { title: string; about?: Children; children?: Chi
   return (
     <div class="heading">
       <div>
-        <h1>{props.title}</h1>
+        <h1>
+          <bdi>{props.title}</bdi>
+        </h1>
         {props.about && <p>{props.about}</p>}
       </div>
       {props.children && <div class="actions">{props.children}</div>}
@@ -60,9 +63,13 @@ export function Failure({ error, retry }: Load<unknown>) {
         {(error instanceof Problem && failures[error.status]) || "This cannot be shown"}
       </strong>
       <p>{capital(error instanceof Error ? error.message : String(error))}</p>
-      <button type="button" onClick={retry}>
-        Try again
-      </button>
+      {error === silence ? (
+        <Pending />
+      ) : (
+        <button type="button" onClick={retry}>
+          Try again
+        </button>
+      )}
     </div>
   );
 }
@@ -145,7 +152,11 @@ export const accountLink = (name: string, scope?: Query) => (
   </a>
 );
 
-export const entryLink = (key: string) => <a href={link("entry", { key })}>{key}</a>;
+export const entryLink = (key: string) => (
+  <a dir="auto" href={link("entry", { key })}>
+    {key}
+  </a>
+);
 
 export function Download(props: { name: string; path: string; query: Query; label?: string }) {
   const { name, path, query, label = "Download CSV" } = props;

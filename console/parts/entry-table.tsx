@@ -1,5 +1,6 @@
 /** How lists show entries. */
 import type { ComponentChildren as Children } from "preact";
+import type { MatchedAmount } from "../../src/books/reads/matchers.ts";
 import { figure, totalsOf } from "../amounts.ts";
 import type { Entry, EntryState, Line, StatementRow } from "../api.ts";
 import { dayText } from "../days.ts";
@@ -25,14 +26,14 @@ export const stateBadge = ({ state, force }: Entry) => (
   </>
 );
 
-export function lineTotals(lines: readonly Line[]): Children {
-  if (lines.length === 0) return "–";
-  return totalsOf(lines).map(({ code, units, decimals }) => (
-    <div key={code}>
-      {figure(units, decimals)} <small>{code}</small>
-    </div>
-  ));
-}
+export const amountLine = ({ code, units, decimals }: MatchedAmount) => (
+  <div key={code}>
+    {figure(units, decimals)} <small>{code}</small>
+  </div>
+);
+
+export const lineTotals = (lines: readonly Line[]): Children =>
+  lines.length === 0 ? "–" : totalsOf(lines).map(amountLine);
 
 export const entryColumns: readonly Column<Entry | StatementRow>[] = [
   ["Date", ({ date }) => dayText(date), "tight wide muted"],
@@ -40,7 +41,7 @@ export const entryColumns: readonly Column<Entry | StatementRow>[] = [
     "Entry",
     (row) => (
       <>
-        <a class="memo" href={link("entry", { key: row.key })}>
+        <a class="memo" dir="auto" href={link("entry", { key: row.key })}>
           {row.memo?.trim() || row.key}
           {"tags" in row && row.tags?.["voucher"] && (
             <small>
@@ -56,14 +57,14 @@ export const entryColumns: readonly Column<Entry | StatementRow>[] = [
       </>
     ),
   ],
-  ["Key", ({ key }) => <code>{key}</code>, "wide muted"],
+  ["Key", ({ key }) => <code dir="auto">{key}</code>, "key wide muted"],
 ];
 
 const totalColumn: Column<Entry> = ["Total", ({ lines }) => lineTotals(lines), "number"];
 
 export function EntryTable(props: {
   entries: readonly Entry[];
-  last?: readonly Column<Entry>[];
+  last?: readonly Column<Entry>[] | undefined;
   empty?: Children;
 }) {
   const { entries, empty, last = [["State", stateBadge, "tight wide"], totalColumn] } = props;

@@ -1,6 +1,7 @@
 /** The choice of book and page. A phone folds it behind a button. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import { session } from "../api.ts";
+import { useWatched } from "../load.ts";
 import { Health } from "../pages/cluster.tsx";
 import { go, here, link } from "../place.ts";
 import { submitted } from "./toolbar.tsx";
@@ -58,15 +59,12 @@ function item(title: string, page: string, ...below: string[]) {
   );
 }
 
-export function Navigation({
-  books,
-  name,
-}: {
-  books: BookList | undefined;
-  name: string | undefined;
-}) {
+export function Navigation({ name }: { name: string | undefined }) {
+  const books = useWatched<BookList>(async (get, before) =>
+    before && before.items.length > menuBooksMax ? before : get("v1/books"),
+  );
   const [open, setOpen] = useState(false);
-  useLayoutEffect(() => setOpen(false), [here().hash]);
+  useLayoutEffect(() => setOpen(false), [here().visit]);
   const signOut = () => {
     session.end();
     location.reload();

@@ -8,6 +8,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { figure } from "../amounts.ts";
 import { getter, type Query, type ScanPage } from "../api.ts";
 import { dayText } from "../days.ts";
+import { useRecovery } from "../load.ts";
 import { Card, Failure, Pending } from "./basics.tsx";
 
 /** A search that nobody has continued pauses after so many, so a forgotten tab does not read a whole large book. */
@@ -25,6 +26,8 @@ interface Props<T> {
   what: "entries" | "accounts";
   /** It pauses after so many matches. */
   rows: number;
+  /** What else to try if nothing matches. */
+  advice?: Children;
   children: (items: T[], noMatch: Children) => Children;
 }
 
@@ -61,7 +64,7 @@ function useScan<T>({ path, query, rows }: Props<T>) {
   }, [running]);
   const toggle = () =>
     setProgress({ ...progress, error: undefined, state: running ? "paused" : "running" });
-  return { ...progress, toggle };
+  return { ...progress, error: useRecovery(running, progress.error, toggle), toggle };
 }
 
 export function Scan<T>(props: Props<T>) {
@@ -69,7 +72,13 @@ export function Scan<T>(props: Props<T>) {
   const count = `${figure(BigInt(scanned))} ${props.what}`;
   return (
     <Card title={props.title}>
-      {props.children(items, <p class="nothing">No match{state !== "complete" && " yet"}</p>)}
+      {props.children(
+        items,
+        <p class="nothing">
+          No match{state !== "complete" && " yet"}
+          {props.advice && <>. {props.advice}</>}
+        </p>,
+      )}
       {error !== undefined && <Failure error={error} retry={toggle} />}
       <div class="pager">
         <span role="status">
@@ -78,7 +87,7 @@ export function Scan<T>(props: Props<T>) {
             : `Searched ${count} so far${reached ? `, back to ${dayText(reached)}` : ""}.`}{" "}
           {state === "running" && <Pending />}
         </span>
-        {state !== "complete" && error === undefined && (
+        {state !== "complete" && (state === "running" || error === undefined) && (
           <button type="button" onClick={toggle}>
             {state === "running" ? "Stop" : "Search further"}
           </button>

@@ -1,9 +1,10 @@
-/** The search box and the scope: period, moment and currency. They only change the URL. */
+/** The search box, the scope (period, moment and currency) and Refresh. They only go to a URL. */
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Book } from "../book.ts";
 import { momentText, periodText, today, usualPeriods } from "../days.ts";
 import { changed, go, here, link, period } from "../place.ts";
+import { Badge } from "./basics.tsx";
 
 export const submitted = (use: (fields: Record<string, string>) => void) => (event: Event) => {
   event.preventDefault();
@@ -58,10 +59,10 @@ function periodForm(book: Book | undefined) {
     ["All time", "", ""],
   ];
   return (
-    <form onSubmit={submitted((dates) => go(changed(dates)))}>
+    <form onSubmit={submitted((dates) => go(changed({ ...dates, days: undefined })))}>
       <div class="pairs">
         {periods.map(([name, from, through]) => (
-          <a key={name} href={changed({ from, through })}>
+          <a key={name} href={changed({ from, through, days: undefined })}>
             {name}
           </a>
         ))}
@@ -109,9 +110,9 @@ function momentForm() {
   );
 }
 
-export function Toolbar({ book }: { book: Book | undefined }) {
+export function Toolbar({ book, isOutdated }: { book: Book | undefined; isOutdated: boolean }) {
   const {
-    hash,
+    visit,
     fields: { q = "", knownAt },
   } = here();
   const box = useRef<HTMLInputElement>(null);
@@ -126,7 +127,7 @@ export function Toolbar({ book }: { book: Book | undefined }) {
       <search>
         <form onSubmit={submitted((query) => go(link("search", query)))}>
           <input
-            key={hash}
+            key={visit}
             ref={box}
             type="search"
             name="q"
@@ -140,11 +141,11 @@ export function Toolbar({ book }: { book: Book | undefined }) {
           <kbd class="wide">/</kbd>
         </form>
       </search>
-      <Menu key={`period${hash}`} label="Period" value={periodText(period())}>
+      <Menu key={`period${visit}`} label="Period" value={periodText(period())}>
         {() => periodForm(book)}
       </Menu>
       <Menu
-        key={`moment${hash}`}
+        key={`moment${visit}`}
         label="As known"
         value={knownAt ? `on ${momentText(knownAt).split(",")[0]}` : "now"}
       >
@@ -161,6 +162,9 @@ export function Toolbar({ book }: { book: Book | undefined }) {
           ))}
         </select>
       )}
+      <button type="button" onClick={() => go(changed({}))}>
+        Refresh {isOutdated && <Badge tone="warn" text="new changes" />}
+      </button>
     </header>
   );
 }

@@ -15,7 +15,7 @@ import {
 } from "../branch.ts";
 import { momentText } from "../days.ts";
 import { useLoad } from "../load.ts";
-import { changed, here, link } from "../place.ts";
+import { changed, here, link, period } from "../place.ts";
 import { Empty, Failure, Loaded, Pending } from "./basics.tsx";
 import { Scroller } from "./table.tsx";
 
@@ -48,13 +48,21 @@ type Shown = Subject & { measures: readonly Measure[] };
 const denseColumns = 5;
 
 function cells({ book, query, measures }: Shown, cell: FootRow[1]) {
-  const scope = { at: query["knownAt"], without: query["excludeTag"] && here().fields["without"] };
+  const { page, fields } = here();
+  const scope = {
+    at: query["knownAt"],
+    all: (fields["without"] && !query["excludeTag"]) || undefined,
+    // An account may be shown in its own currency, which the URL does not name.
+    ...(page === "account" && { currency: book.currency }),
+  };
   return measures.map((measure, index) => {
     const [units, filter] = cell(measure) ?? [];
+    const { from, through, ...rest }: Query = { ...period(), ...measure.filter, ...filter };
+    const days = `${from ?? ""}..${through ?? ""}`;
     return (
       <td key={index} class={`number ${units === 0n ? "muted" : ""} ${measure.classes ?? ""}`}>
         {units !== undefined && (
-          <a href={link("postings", { ...scope, ...measure.filter, ...filter })}>
+          <a href={link("postings", { ...scope, ...rest, days })}>
             {units === 0n && measures.length >= denseColumns ? "–" : book.figure(units)}
           </a>
         )}

@@ -1,7 +1,6 @@
 /** One Chromium drives the built console against real servers. Any error of a script or of the CSP fails its test. */
 
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import axe from "axe-core";
@@ -16,9 +15,10 @@ import { serveHttp } from "../gateway/command.ts";
 import { bearer, startGateway } from "../gateway/http.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
-import { launchChromium, settled } from "./chromium.ts";
+import { launchChromium } from "./chromium.ts";
 import { fillOldBooks, numbers } from "./old-books.ts";
 import { barsOf, captionAt, lineAt } from "./plots.ts";
+import { openTab, userOf } from "./user.ts";
 
 const html = `<img src=x onerror="document.title='run'"><script>alert(1)</script>`;
 const oddName = "wallets:<i>a/b?c#d&e=%41";
@@ -90,17 +90,7 @@ async function fill(): Promise<void> {
 
 beforeAll(async () => {
   [browser] = await Promise.all([launchChromium(), fill()]);
-  page = await browser.newPage({ timezoneId: "America/Los_Angeles" });
-  page.setDefaultTimeout(120_000);
-  page.on("pageerror", (error) => faults.push(error.message));
-  page.on("console", (message) => {
-    if (message.type() === "error" && !message.text().startsWith("Failed to load resource"))
-      faults.push(message.text());
-  });
-  page.on("request", (request) => {
-    if (request.method() !== "GET" || !request.url().startsWith("http://127.0.0.1:"))
-      faults.push(request.url());
-  });
+  page = await openTab(browser, faults);
 });
 afterEach(() => expect(faults.splice(0)).toEqual([]));
 afterAll(async () => {
@@ -109,34 +99,11 @@ afterAll(async () => {
   await cleanUp();
 });
 
-/** The text of the finished page. */
-async function shown(): Promise<string> {
-  await settled(page);
-  return (await page.innerText("main")).replace(/\s+/g, " ");
-}
+const { shown, press, follow, search, download } = userOf(() => page);
 
 async function open(place: string, origin = url): Promise<string> {
   await page.goto(`${origin}/#/${place}`);
   return shown();
-}
-
-async function follow(name: string): Promise<string> {
-  await page.getByRole("link", { name, exact: true }).first().press("Enter");
-  return shown();
-}
-
-const press = (name: string) => page.getByRole("button", { name }).first().press("Enter");
-
-async function search(text: string): Promise<string> {
-  await page.keyboard.press("/");
-  await page.keyboard.insertText(text);
-  await page.keyboard.press("Enter");
-  return shown();
-}
-
-async function download(button = "Download CSV"): Promise<string> {
-  const [file] = await Promise.all([page.waitForEvent("download"), press(button)]);
-  return readFileSync(await file.path(), "utf8");
 }
 
 const printed = (money: string) =>
@@ -275,6 +242,92 @@ test("a branch shows its shared limit beside its balance, also if its name is no
   );
 });
 
+test("a shared branch has one sign, and its accounts show what is left of its limits", async () => {
+  const books = await openBooks(client, { book: "limits" });
+  await books.define({
+    ...chart,
+    accounts: {
+      ...chart.accounts,
+      "cards:*:*": { type: "asset" },
+      "sellers:*:owes": { type: "asset" },
+      "sellers:*:earned": { type: "liability" },
+    },
+    shared: {
+      "cards:*": { side: "debit", max: "800" },
+      "sellers:*": { side: "credit", min: "-50" },
+    },
+  });
+  await books.post("fee", { lines: lines("sellers:bob:owes", "fees", "30.00 USD") });
+  await books.post("sale", { lines: lines("bank", "sellers:bob:earned", "100.00 USD") });
+  await books.post("trip", { lines: lines("cards:acme:ada", "bank", "600.00 USD") });
+  await books.post("hotel", { hold: {}, lines: lines("cards:acme:bob", "bank", "50.00 USD") });
+  const seller = await open("account?book=limits&name=sellers:bob");
+  expect(seller).toMatch(
+    /Posted 70.00 USD.*minimum of sellers:bob 120.00 USD.*Closing balance 70.00/,
+  );
+  expect(seller).not.toContain("−70.00");
+  for (const name of ["cards:acme", "cards:acme:ada"]) {
+    const text = await open(`account?book=limits&name=${name}`);
+    expect(text).toContain("Left now below the maximum of cards:acme 150.00 USD");
+    expect(text).not.toContain("Available");
+  }
+});
+
+test("an account opens in a currency that it has, and names its others", async () => {
+  const books = await openBooks(client, { book: "abroad" });
+  await books.define(chart);
+  await books.post("first", { lines: lines("bank", "fees", "5.00 USD") });
+  await books.post("yen", { lines: lines("costs", "wallets:kei:cash", "700 JPY") });
+  await books.post("ink", { lines: lines("costs", "bank", "2.00 USD") });
+  expect(await open("account?book=abroad&name=wallets:kei:cash")).toContain("Posted 700 JPY");
+  expect(await follow("Overview")).toContain("Income 5.00 USD");
+  expect(await open("account?book=abroad&name=costs")).toMatch(/Posted 2.00 USD.*postings in JPY/);
+  expect(await open("account?book=abroad&name=wallets:kei:cash&currency=USD")).toMatch(
+    /Posted 0.00 USD.*postings in JPY/,
+  );
+  await open("account?book=abroad&name=wallets:kei");
+  expect(await follow("700")).toContain("Balance 700 JPY");
+});
+
+test("columns cover all time, and a figure's month does not become the period", async () => {
+  expect(await open("income?book=old&columns=month")).toMatch(/Account Apr 2015 .* Mar 2017 Total/);
+  const [place, figure] = (await figureLinks("tfoot"))[1]!;
+  await expectBehind(place, figure);
+  expect(await shown()).toContain("1 May 2015 – 31 May 2015");
+  expect(await follow("Trial balance")).toContain("All time");
+  const { posted } = await old.balance("1000", "USD", { through: "2015-06-30" });
+  expect(await follow("By quarter")).toMatch(
+    new RegExp(`Account 30 Jun 2015 .* 1000 Title of asset 0 ${printed(posted)} `),
+  );
+});
+
+test("the keyboard reaches no figure that a wide report covers", async () => {
+  await open("income?book=old&columns=month");
+  await page.locator("tbody tr.section td a").nth(24).focus();
+  expect(await page.evaluate(`document.querySelector(".scroller").scrollLeft`)).toBeGreaterThan(0);
+  for (let presses = 0; presses < 24; presses += 1) {
+    await page.keyboard.press("Shift+Tab");
+    const covered = await page.evaluate(`
+      document.querySelector(".tree th").getBoundingClientRect().right -
+        document.activeElement.getBoundingClientRect().left`);
+    expect(covered).toBeLessThanOrEqual(0);
+  }
+});
+
+test("a memo keeps its direction, and leaves room for the keys", async () => {
+  const books = await openBooks(client, { book: "memos" });
+  await books.define(chart);
+  const sale = lines("bank", "fees", "1.00 USD");
+  await books.post("order-2024-000017", { memo: "long words ".repeat(45), lines: sale });
+  await books.post("hebrew", { memo: "שלום world!", lines: sale });
+  await open("entries?book=memos");
+  const rowsOfKey = `[...document.querySelectorAll("td code")].map((key) => key.getClientRects().length)`;
+  expect(await page.evaluate(rowsOfKey)).toEqual([1, 1]);
+  expect(await page.locator("a.memo:dir(rtl)").allTextContents()).toEqual(["שלום world!"]);
+  await follow("שלום world!");
+  expect(await page.locator(".heading :dir(rtl)").allTextContents()).toEqual(["שלום world!"]);
+});
+
 nightlyTest("each figure of the reports leads to entries that add up to it", async () => {
   const figures = new Map<string, string>();
   for (const report of ["trial-balance", "balance-sheet", "income"]) {
@@ -303,7 +356,7 @@ test("a flat chart of 240 accounts has whole reports, with titles", async () => 
 nightlyTest(
   "columns, the year before and excluded tags agree with the library, and with their entries",
   async () => {
-    await open("income?book=old");
+    await open("income?book=old&from=2016-04-01");
     await follow("By quarter");
     await follow("Beside the year before");
     await page.getByLabel("Leave out").fill("batch=132, batch=120");
@@ -324,6 +377,11 @@ nightlyTest(
     for (const [place, figure] of links.slice(0, 2)) await expectBehind(place, figure);
     const [yearBefore, total] = links.at(-1)!;
     expect(await open(yearBefore)).toContain(`Amount ${total} USD`);
+    await press("Period");
+    await page.getByLabel("From").fill("2015-04-01");
+    await page.getByLabel("Through").fill("2016-03-31");
+    await press("Apply");
+    await shown();
     expect(await follow("Overview")).toContain(`Net income ${total} USD`);
 
     const sheet = await old.report("balance-sheet", "USD", { through: "2016-05-31" });
@@ -343,6 +401,10 @@ test("the entries behind a figure leave out a reversal with its original", async
   await books.post("close", { tags: { kind: "end" }, lines: lines("fees", "bank", "5.00 USD") });
   await books.post("reopen", { reverses: "close" });
   await expectBehind("postings?book=reopened&currency=USD&types=income&without=kind=end", "5.00");
+  // A trial balance leaves nothing out, and its figures keep the choice for the income statement.
+  await open("trial-balance?book=reopened&without=kind=end");
+  await expectBehind((await figureLinks("tfoot"))[0]![0], "15.00");
+  expect(await follow("Income statement")).toContain("Without kind=end");
 });
 
 test("a group has a statement, and shows what was posted to its own name", async () => {
@@ -445,6 +507,27 @@ test("a payment is found by amount or words, within a period and an account", as
   expect(await open("search?book=old&amount=much")).toContain("Amount must be");
 });
 
+test("a payment is found by a rough amount, and shows the amount that matched", async () => {
+  const books = await openBooks(client, { book: "rough" });
+  await books.define(chart);
+  await books.post("desk", {
+    memo: "Oak desk",
+    lines: [...lines("costs", "bank", "533.41 USD"), ...lines("costs", "fees", "10.67 USD")],
+  });
+  await books.post("lamp", { memo: "Lamp", lines: lines("costs", "bank", "520.00 USD") });
+  await books.post("rug", { memo: "Rug", lines: lines("costs", "bank", "600.00 USD") });
+  await open("overview?book=rough");
+  const keys = () => page.locator("td code").allTextContents();
+  for (const text of ["533.41", "533", "530-540", "oak 533", "533,41 oak", "oak ~540"]) {
+    expect(await search(text), text).toMatch(/Matching amount Total .* \S+ USD 544.08 USD/);
+    expect(await keys(), text).toEqual(["desk"]);
+  }
+  expect(await search("533")).toContain("533.41 USD 544.08 USD");
+  expect(await search("533.14")).toContain("No match. Try ~533.14");
+  await follow("~533.14");
+  expect(await keys()).toEqual(["lamp", "desk"]);
+});
+
 test("a search shows how far it got, and continues after a stop or a failure", async () => {
   expect(await open("search?book=old&q=voucher&account=1000")).toContain(
     "50 entries so far, back to 10 Oct 2016",
@@ -453,9 +536,10 @@ test("a search shows how far it got, and continues after a stop or a failure", a
   await Promise.all([page.waitForRequest("**/search/**"), press("Search further")]);
   await Promise.all([page.waitForEvent("requestfailed"), press("Stop")]);
   await page.unrouteAll();
-  await page.route("**/search/**", (route) => route.abort(), { times: 1 });
+  // After an outage it would continue by itself, and take the button away.
+  await page.route("**/search/**", (route) => route.fulfill({ status: 500 }), { times: 1 });
   await press("Search further");
-  expect(await shown()).toMatch(/does not answer.*50 entries so far/);
+  expect(await shown()).toMatch(/status was 500.*50 entries so far/);
   await press("Try again");
   await shown();
   const keys = await page.locator("td code").allTextContents();
@@ -511,14 +595,13 @@ nightlyTest("period, moment and currency stay across pages and a reload", async 
 nightlyTest("among more than 1,000 books, one is chosen by typing its name", async () => {
   const items = Array.from({ length: 1001 }, (_, at) => ({ name: at ? `tenant-${at}` : "main" }));
   await open("overview");
-  await page.route("**/v1/books", (route) => route.fulfill({ json: { items, complete: true } }), {
-    times: 1,
-  });
+  await page.route("**/v1/books", (route) => route.fulfill({ json: { items, complete: true } }));
   await page.reload();
-  await page.getByPlaceholder("Name, then Enter").fill("main");
+  await page.getByPlaceholder("Name, then Enter").fill("odd");
   await page.keyboard.press("Enter");
-  await page.waitForURL(/book=main/);
+  await page.waitForURL(/book=odd/);
   await shown();
+  await page.unrouteAll({ behavior: "ignoreErrors" });
   await page.reload();
   await shown();
 });
@@ -527,9 +610,16 @@ test("a wrong address says so, and the next one works", async () => {
   expect(await open("account?name=nobody")).toContain("Try again");
   expect(await open("entries?book=none")).toContain("Not found");
   expect(await open("entry?key=none")).toContain("No such entry");
-  expect(await open("income?from=soon")).toContain("must be a day");
-  expect(await open("income?knownAt=never")).toContain("This address cannot be shown");
-  await page.goto(`${url}/#/income`);
+  for (const [place, fault] of [
+    ["overview?from=soon", "“from” must be a day"],
+    ["transfers?through=2024-02-30", "“through” must be a day"],
+    ["postings?part=opening&days=2024-13-01..", "“days” must be a day"],
+    ["income?knownAt=never", "“knownAt” must be a time"],
+  ] as const) {
+    await page.goto(`${url}/#/${place}`);
+    await page.getByText(fault).waitFor();
+  }
+  await follow("Leave it out");
   await page.getByText("Net income").waitFor();
 });
 
@@ -628,5 +718,6 @@ test("signing in and out, with a token for one book that is then revoked", async
   expect(page.url()).not.toContain("secret");
   files.withAccess([owner]);
   await reload(server);
-  expect(await follow("Accounts")).toContain("does not accept");
+  // A check may already have noticed it, and taken the menu away.
+  expect(await open("accounts", gateway.url)).toContain("does not accept");
 });

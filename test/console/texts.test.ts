@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import { limitUnits, typedAmount } from "../../console/amounts.ts";
+import { amountAmongWords, soughtAmount, typedAmount } from "../../console/amounts.ts";
 import { spanText, usualPeriods } from "../../console/days.ts";
+import { limitUnits } from "../../src/books/reads/matchers.ts";
 
 test("an amount can be typed or pasted as statements print it", () => {
   const read = (text: string) => typedAmount(text, ["USD"]);
@@ -21,6 +22,36 @@ test("an amount can be typed or pasted as statements print it", () => {
   ]);
   for (const text of ["", "USD", "2024-01-10", "1.2.3", "invoice 7", "5 EUR"])
     expect(read(text), text).toBeUndefined();
+});
+
+test.each([
+  ["533.41", "533.41"],
+  ["533.00 usd", "533.00 USD"],
+  ["533", "532.50..533.999999999999999999"],
+  ["0", "0"],
+  ["~533", "506.35..559.65"],
+  ["~ 1,000.5 USD", "950.475..1050.525 USD"],
+  ["530-540", "530..540"],
+  ["$1,200 – $1,300.50", "1200..1300.50"],
+  ["USD 5 to 7", "5..7 USD"],
+  ["5..7 EUR", "5..7 EUR"],
+  ["5 USD-7 EUR", undefined],
+  ["2024-01", undefined],
+  ["2024-01-10", undefined],
+  ["~", undefined],
+])("a search for %s asks for %s", (text, amount) => {
+  expect(soughtAmount(text, ["USD", "EUR"])?.amount).toBe(amount);
+});
+
+test("an amount may stand anywhere among the words", () => {
+  const read = (text: string) => {
+    const found = amountAmongWords(text, ["USD"]);
+    return [found?.text, found?.sought.amount];
+  };
+  expect(read("office 1 250,50 USD rent")).toEqual(["office rent", "1250.50 USD"]);
+  expect(read("order 1042 9.90")).toEqual(["order 1042", "9.90"]);
+  expect(read("5 to 7")).toEqual([undefined, "5..7"]);
+  expect(read("order-1042")).toEqual([undefined, undefined]);
 });
 
 test.each([
