@@ -79,13 +79,13 @@ export class Book {
   /** The default currency is that of the oldest entry, since the chart's first may be unused. */
   static async open(get: Get, name: string): Promise<Book> {
     const { page, fields } = here();
-    const reading = get<LockedChart>(bookPath(name, "chart"));
-    const [chart, knownAt, oldest, newest] = await Promise.all([
-      reading,
-      fields["knownAt"] ?? fields["at"] ?? reading.then((read) => presentOf(get, name, read)),
+    const [chart, oldest, newest] = await Promise.all([
+      get<LockedChart>(bookPath(name, "chart")),
       endOf(get, name, "oldest"),
       endOf(get, name, "newest"),
     ]);
+    // It is read last, so that it includes those entries.
+    const knownAt = fields["knownAt"] ?? fields["at"] ?? (await presentOf(get, name, chart));
     const bookIn = (code: string | undefined) =>
       new Book(name, chart, code, oldest && newest && [oldest.date, newest.date], knownAt);
     if (fields["currency"]) return bookIn(fields["currency"]);
