@@ -87,8 +87,7 @@ const details: Partial<Record<Action, Details>> = {
     text: "Each word must occur in a memo, the key or a tag's value. Case and accents do not count. It reads all entries of the period and the account, so give those in large books.",
     examples: ['"office rent" --from=2026-01-01', "--amount=1250.50 --account=bank"],
     options: {
-      amount:
-        "Of a line, the entry, or one account in it; 10..15 is a range; a currency may follow",
+      amount: "Of a line, the entry or one account in it: 12.50, '12.50 USD' or 10..15",
     },
   },
   accounts: {
