@@ -120,6 +120,11 @@ test.each<[string, string, bigint?]>([
     0n,
   ],
   [
+    "a refunded fee, beside an included tax with another sign",
+    "Date,Amount,Fee,Tax,Balance / ,,,,0 / 2025-03-14,903,-3,143.70,900 / 2025-03-27,-21,0.50,3.27,879.50",
+    0n,
+  ],
+  [
     "two charges and their total",
     "Date,Amount,Commission,Tax,Fees,Balance / 2025-03-14,900,,,,900 / 2025-03-27,-20,0.40,0.10,0.50,879.50",
     0n,
@@ -237,6 +242,7 @@ test.each<[string, string, StatementRules?]>([
     "--columns=fee=#3,fee=#4",
   ],
   [withColumn("Tax", "143.70", "3.27"), "--columns=skip=#3"],
+  [withColumn("Tax", "143.70", "exempt"), "--columns=skip=#3"],
   ["Date,Amount,Currency / 2025-03-14,900,EUR / 2025-03-27,-20.50,GBP", "--columns=skip=#3"],
   [withColumn("Balance", "10.00", "900.00"), "--columns=skip=#3"],
   // These names give a role that would leave the values unused.
@@ -262,6 +268,17 @@ test.each(["Tax", "Exchange fee"])("naming one fee does not hide the column %s",
   await expect(read(text, { columns: ["fee=Fee"] })).rejects.toThrow("--columns=fee=#4");
   expect(await read(text, { columns: [`fee=Fee,fee=${name}`] })).toMatchObject({ payments });
   expect((await read(text, { columns: ["fee=Fee,skip=#4"] })).payments[0]).toBe("2025-03-14 90100");
+});
+
+test("a refund does not give its column the sign of another one", async () => {
+  const text =
+    "Date,Amount,Commission,Fees / 2025-03-14,903,-2,1 / 2025-03-15,903,-2,1 / 2025-03-16,902,-2, / 2025-03-27,-101,,-1";
+  expect((await read(text, { columns: ["fee=#3,fee=#4"] })).payments).toEqual([
+    "2025-03-14 90000",
+    "2025-03-15 90000",
+    "2025-03-16 90000",
+    "2025-03-27 -10000",
+  ]);
 });
 
 test("up to twelve columns of fees are read, and an unreadable one is named", async () => {

@@ -46,10 +46,8 @@ class FeeSigns {
   /** Their sum on money received, and on all rows. */
   received = 0;
   all = 0;
-  count = 0;
 
   add(sign: number, isReceived: boolean): void {
-    this.count += 1;
     this.all += sign;
     if (isReceived) this.received += sign;
   }
@@ -72,7 +70,7 @@ export class StatementFigures {
   /** The columns with figures, beginning with the amount. */
   private readonly columns: readonly (readonly [Role, Column<Role>])[];
   private readonly feeSigns: ReadonlyMap<Column<Role>, FeeSigns>;
-  private readonly allFeeSigns = new FeeSigns();
+  private readonly namedFeeSigns = new FeeSigns();
   private markedCredits = 0;
   /** The first word, such as `RMB`, that set a row apart although it is no known currency. */
   private unknownCurrency: string | undefined;
@@ -116,7 +114,7 @@ export class StatementFigures {
           !isNegative(this.text(row, "amount")),
         ];
         this.feeSigns.get(column)!.add(sign, isReceived);
-        this.allFeeSigns.add(sign, isReceived);
+        if (column.isChosen) this.namedFeeSigns.add(sign, isReceived);
         continue;
       }
       this.signs[this.sideOf(row, role) ?? "unsided"][isNegative(text) ? 1 : 0] += 1;
@@ -147,13 +145,13 @@ export class StatementFigures {
   }
 
   /**
-   * What a fee adds to the row. Providers write fees with either sign, and their refunds with the other. So a column
-   * with one sign has only charges, and in one with both, the sign that is usual in the file marks them.
+   * What a fee adds to the row. Providers write fees with either sign, and their refunds with the other. So the sign
+   * that is usual in a column marks its charges. If a named column has both equally often, all named ones decide.
    * @throws {CellError}
    */
   feeOf(row: RawRow, column: Column<Role>): bigint {
     const own = this.feeSigns.get(column)!;
-    const { received, all } = Math.abs(own.all) === own.count ? own : this.allFeeSigns;
+    const { received, all } = own.all === 0 && column.isChosen ? this.namedFeeSigns : own;
     const fee = this.figure(row, "fee", column) ?? 0n;
     return this.direction * ((received || all) < 0 ? fee : -fee);
   }
@@ -173,7 +171,10 @@ export class StatementFigures {
       throw this.mixedError(role, text, code, this.code);
     } catch (error) {
       const name = role === "fee" && this.feeSigns.size > 1 ? shown(labelOf(column!)) : role;
-      throw error instanceof CellError ? new CellError(name, error.message) : error;
+      if (!(error instanceof CellError)) throw error;
+      if (role !== "fee" || column!.isChosen) throw new CellError(name, error.message);
+      const skip = `, or ignore the column with --columns=skip=${positionOf(column!)}.`;
+      throw new CellError(name, error.message.replace(/\.?$/, skip));
     }
   }
 
