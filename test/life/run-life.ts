@@ -2,6 +2,13 @@
  * The life of one ledger: calls, a step, all checks, and again. See docs/testing/README.md.
  *
  * Invariant: the seed fixes the calls and the steps. Timestamps, and how calls share ops, differ between runs.
+ *
+ * Servers, clients and commands are real, and run in one process whose clocks can jump by hours. Some commands are
+ * interrupted and repeated. The calls include freezes, limits of branches, refunds and bounces, so the tools meet
+ * entries from before the raise that level 9 would refuse.
+ *
+ * The test does not cover access control, speed, or a crash inside a command. To extend it, add a row to workload.ts,
+ * steps/index.ts, checks/index.ts or situations.ts.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

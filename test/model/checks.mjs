@@ -1,5 +1,10 @@
-// What `npm run model` checks: bounds and switches of the models. docs/testing/README.md explains them.
-// A comment above one or two switches states the rule that they break.
+// What `npm run model` checks: bounds and switches of the models.
+// No complete search combines all kinds of faults, or has three ops with a vote. Two losses need five views, so their
+// searches follow only runs of a given shape (`GUIDE`).
+//
+// A switch (`bug`) breaks one rule, which the comment above it states. Four rules are only a second line of defence.
+// Two of them cover for each other. The other two matter only after faults that the model lacks: a false nack, and the
+// restart of a replacement.
 
 const deposedPrimary = "OPS=2 VOTES=3 RESTARTS=1 DAMAGES=1 GUIDE=DEPOSED_PRIMARY";
 

@@ -1,6 +1,6 @@
 /*
  * How peers refuse an old copy or a clone of a data file (docs/protocol/replication.md), for the model checker Spin.
- * docs/testing/README.md says what it leaves out, and `npm run model` checks it.
+ * `npm run model` checks it.
  *
  * One replica has two machines. Machine 0 has the original file. Machine 1 gets a copy of it at any moment, while the
  * original runs or not. Either may then start, crash and restart, alone or beside the other. So a move, a restored
@@ -8,6 +8,11 @@
  *
  * replication.pml shows that a quorum keeps every answered write that one of its members has. So a log is one bit here:
  * whether it has the last answered write. A quorum without it loses it, and commits another op under its number.
+ *
+ * The runs of this model, of rebuilds.pml and of strays.pml are not replayed, so the simulator checks that the code has
+ * the same rules. The three have no time. So they do not show how old a copy must be, nor that a running original keeps
+ * its place against a clone. They also leave out copies of a process's memory, and peers that are rebuilt or rolled
+ * back themselves.
  */
 
 /* ── Bounds, which -D overrides. Writes, elections and pings have none. ──────────────────────── */

@@ -1,6 +1,6 @@
 /*
  * Why an abandoned rebuild stays refused (src/consensus/membership/peer-files.ts), for the model checker Spin.
- * docs/testing/README.md says what it leaves out, and `npm run model` checks it.
+ * copies.pml says what it leaves out, and `npm run model` checks it.
  *
  * One replica has its original file 0, and `recover` makes further files on other machines, whose clocks show any time.
  * No machine is ever lost: each may pause for any time, and go on. The replica has two peers, which may crash.

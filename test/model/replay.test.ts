@@ -1,6 +1,11 @@
 /**
  * Replays stored runs of the model on real replicas, so that model and code cannot drift apart unseen. This needs no
  * Spin. `npm run model` checks that the model still gives these runs, and names a folder with many more.
+ *
+ * With a rule taken out of the code, the replicas must show the model's state after every step of its counterexample,
+ * and then the same harm. The check for a contradicted op is taken out too, because it would end the run before the
+ * harm shows. With the real code, those steps must do no harm. Random walks through the unbroken model are replayed
+ * too.
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";

@@ -1,6 +1,6 @@
 /*
  * Pacioli's replication protocol for three replicas (docs/protocol/replication.md), for the model checker Spin.
- * docs/testing/README.md says what it leaves out, and `npm run model` checks it.
+ * `npm run model` checks it.
  *
  * A step is one event at one replica, with everything that the replica then does by itself. It prints its name, its
  * arguments and the state of all replicas. replay.ts takes the same step on real replicas and compares that state.
@@ -10,6 +10,16 @@
  * the last `join_view` of each replica, and the questions and answers of rounds of reads.
  *
  * A primary prepares each op once, so the view in which a prepare was made stands for its checksum. 0 is "none".
+ *
+ * The model leaves these out, so they rest on the other tools:
+ * - Slow and torn writes. A write is part of its step, except in a handover, and when a primary sends a prepare and
+ *   crashes before its own write. Damage is found at a restart.
+ * - Some late messages. Most questions and their answers are one step. The model assumes that nonces work.
+ * - A journal that wraps. There is one checkpoint, blocks are not damaged, and a sync waits for no stored reply.
+ * - Time. `stuck` shows that no election can succeed. Its absence does not prove that timers lead to one.
+ * - Restarts and syncs of a replacement, a `recover` that is repeated before it ends, and the step in which a
+ *   replacement first brings its peers to one view.
+ * - Other cluster sizes, standbys, sessions, format levels and `restore`.
  */
 
 /* ── Bounds, which -D overrides ──────────────────────────────────────────────────────────────── */

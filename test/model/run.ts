@@ -4,6 +4,10 @@
  *   # -DOPS=1 -DVOTES=2 -DBUG=log_by_op      Spin's options
  *   leave 2 0 | normal 1/1 0/0 | …           a step, and the state of each replica after it
  *   lost                                     what went wrong in the end, if anything did
+ *
+ * A replica's state is its status, its view and log view, its executed and committed op, and its log. A log shows the
+ * view that prepared each op. `1-` is a header without its prepare, `0-` a gap, and `c` an op that the checkpoint
+ * covers. The stored runs come from Spin 6.5.2.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

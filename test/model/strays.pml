@@ -1,6 +1,6 @@
 /*
  * Whose word refuses a data file (src/consensus/membership/peer-verdicts.ts), for the model checker Spin.
- * docs/testing/README.md says what it leaves out, and `npm run model` checks it.
+ * copies.pml says what it leaves out, and `npm run model` checks it.
  *
  * Files 0 to 2 are the correct ones of three replicas. Files from 3 on are strays: clones of replica 0 and 1, taken at the
  * first state. A stray may have run with other clones since, and then remembers their starts. It is down, or still runs.

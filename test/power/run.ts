@@ -2,6 +2,14 @@
  * A run: first a control for each mode, then trials until there are enough cuts.
  *
  * Invariant: it passes only if every control has found a loss, and no trial has found anything.
+ *
+ * A control runs on disks that ignore flushes. In a trial, the unflushed writes that survive a cut are none, a random
+ * half, or a random half of their 512-byte sectors. Every acknowledged transfer must then be in the ledger, and in each
+ * backup that began later and succeeded. A run needs about 2 GiB of memory.
+ *
+ * Books, drive firmware and the reboot are not covered. Nor is ext4's own superblock torn, because ext4 cannot be
+ * mounted then. Loop devices have no forced unit access, so each durable write flushes the whole cache and can hide a
+ * missing sync. The crash tests in test/replica/ cover that case.
  */
 import { Prng } from "../../src/core/prng.ts";
 import { deck } from "../soak/draw.ts";

@@ -2,6 +2,9 @@
  * Every point at which the code that keeps the data file waits, for the disk or for itself, before
  * it goes on; and what takes the point away. A point that no crash needs says why (`redundant`),
  * and a further row takes away what stands in for it as well.
+ *
+ * Add a point for each new sync. With PACIOLI_TABLE=1, weakened.test.ts prints each point's crash count. Divide it by
+ * 20 and round up for the point's `soon` seed.
  */
 import { notLastCopy } from "./weakened-io.ts";
 import {

@@ -12,6 +12,18 @@
  *   looks exactly as after a power cut before the acknowledgement.
  * - With three or more replicas, there is no other limit for the only disk that has damage. Nor is a disk spared
  *   because a replica syncs or has overwritten a copy (had-copies.ts).
+ *
+ * Power cuts tear writes on all disks. Beyond what the fault model forbids, the budget excludes these faults, although
+ * a copy of everything might be left:
+ * - The loss of a file while another is lost, may not open, or has two bad copies of a slot.
+ * - The loss of a file beside a damaged block or reply that only a replay could make again, or beside damage to a place
+ *   that was never written. If damage meets a write, a third file must have had both the old and the new content.
+ * - Damage to the same slot, block address or reply slot of a replication quorum, even if their contents differ.
+ * - Beside a lost file, damage to a prepare or reply that the third file has had, but holds no longer.
+ * - With two replicas: the loss of a file beside any damage, and a second damaged disk that counts on a syncing
+ *   replica. One of two files is not lost while the other replica syncs.
+ *
+ * A single server has no second copy, so its disk is damaged only in one superblock copy, or after a clean stop.
  */
 import { type Quorums, quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { Status } from "../../src/consensus/replica-state.ts";

@@ -9,6 +9,9 @@
  *
  * The five seconds count from the request, or from the change that has given a quorum room. Replay takes milliseconds.
  * The replacement of a lost file counts once it votes. With room, it must do so within ten seconds.
+ *
+ * These seeds leave most of the headroom when a disk fills. They do not stop a primary whose last ops only a full
+ * follower could help to commit, because reads then wait (docs/internals/server.md).
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";

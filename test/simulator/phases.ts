@@ -7,6 +7,9 @@
  *             night first, in which nobody asks for anything. The rest returns if the core must wait for it
  *             (stuck-quorum.ts)
  *   end       the core is at rest and is compared
+ *
+ * Every request must complete: 120 s without progress, or endless pulses, fail the seed. The core gets 120 s to come to
+ * rest, plus a second per block of a state sync.
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";

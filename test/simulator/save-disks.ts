@@ -3,6 +3,8 @@
  * this moment: what was written and not synced is there, what is in flight is not. `pacioli inspect` reads them.
  *
  * The files are sparse, and a sector that the disk could not read is a hole as well.
+ *
+ * A server cannot open them, because their sorted runs use smaller constants.
  */
 import {
   closeSync,

@@ -2,6 +2,14 @@
  * One seed: a cluster of places on a network, clients that work on it, faults that strike it. Here the world is made
  * and run. Its parts know each other through it: `phases.ts` decides what comes when, `replicas.ts` what becomes of
  * replicas, `deliveries.ts` sees what they and clients tell each other.
+ *
+ * Journals, checkpoint intervals and sorted runs are tiny, so short runs reach many checkpoints and merges. One seed in
+ * 25 has the journal of a production file instead, in which a follower can lag by hundreds of ops. Of the seeds that
+ * draw one replica, one in seven has the compact journal of an embedded ledger, and requests that spill. These take
+ * much longer. Replicas use different kernels and cache sizes.
+ *
+ * A replica that stops itself fails the seed, unless its disk failed, its release is too old for its file, or it meets
+ * a voter of 0.6.0 that `--level-max` holds below 8. Only a single server or an old release may stop on a full disk.
  */
 
 import type { BusIo } from "../../src/bus/message-bus.ts";

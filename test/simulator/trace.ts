@@ -1,6 +1,13 @@
 /**
  * Records a run in three ways: a digest of every event, to compare two runs of a seed; counts of the injected faults;
  * and, on request, the column log with one line per event, which is easy to read but expensive to produce.
+ *
+ * In the log, messages appear when they arrive. `misses` means that the receiver was down, `wrongly sends` that a
+ * checker stopped the message, and `denies` lists nacks. `healed` starts the liveness phase. Zones are 0 superblock, 1
+ * headers, 2 prepares, 3 replies and 4 grid. A partition such as `0110` gives the side of each replica, and then of
+ * each client.
+ *
+ * The digest is equal across processes, checksum implementations and Node.js versions.
  */
 import { createHash } from "node:crypto";
 import type { EventQueue } from "./event-queue.ts";

@@ -17,6 +17,9 @@
  * up, and by design waits a second before it asks the primary. Only such a read may take `sickPauseUs`.
  *
  * Invariant: each trial draws from a stream of its own, so it is the same whichever trials a shrunk seed leaves out.
+ *
+ * A primary may keep a disk that takes up to 210 ms. Options that choose the kind of seed, such as `--replicas`, leave
+ * trials out.
  */
 
 import { slowDiskMs } from "../../src/consensus/fitness/gauges.ts";

@@ -1,6 +1,13 @@
 /**
  * `npm run soak`: one small cluster after another lives through rounds of faults (life.ts). A cluster's life is
  * limited, and with it the disk space and the size of the model.
+ *
+ * The first two clusters begin on the last release, and upgrade while they serve. The calls are checked about once a
+ * minute (checker.ts). At a cluster's end, its backup must restore to the same state. A process that ends unasked or a
+ * stall of five minutes also fails the run. The soak uses only loopback and about 1 GiB in $TMPDIR, and leaves the
+ * machine's clock alone.
+ *
+ * To add an operation, extend history.ts, workload.ts and `Checker.execute`.
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -9,6 +9,15 @@
  * Invariants:
  * - The disks of every state are judged, with every election that could follow (../judge.ts).
  * - From every state before the last round, all three replicas run without hindrance, and must serve.
+ *
+ * The replicas must serve within a minute, unless faults on two disks excuse them. bounds.ts has the bounds.
+ *
+ * The search does not cover:
+ * - A replica that keeps running while the others move on, such as a deposed primary that answers reads.
+ * - Other orders of messages within a round, and most late messages.
+ * - Other cluster sizes, and the 1.5 s for which a start waits for a peer that is down.
+ * - A second lost file, a disk that hangs outside a handover, and checkpoints that lag. Only the search `sync` has
+ *   checkpoints, and it cuts the power at fewer moments.
  */
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import type { Bounds } from "./bounds.ts";

@@ -6,6 +6,9 @@
  *        └───────────────────────────────────────────────────────────────────────────────┘
  *
  * The power fails after every move. States and disk images that have been seen are skipped.
+ *
+ * The journal has 32 slots, with up to four ops and two bad sectors. The search leaves out state sync, damage to the
+ * superblock, prepares of several sectors, and logs that outgrow the superblock's 11 headers.
  */
 import { assert } from "../../../src/core/assert.ts";
 import type { Canary } from "../../simulator/canaries/canary.ts";

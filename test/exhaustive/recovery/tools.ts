@@ -8,6 +8,9 @@
  *
  * A cluster member's file is joined with that of a replica which has missed the whole history. The primary's is lost, so
  * each op that the member has acknowledged may have been acknowledged to a client.
+ *
+ * `inspect` cannot report a missing committed op of an earlier view, if its slot looks like that of a replica which has
+ * yet to fetch the op.
  */
 
 import { type OpenCopy, openCopy } from "../../../src/server/adopt-copy.ts";

@@ -7,6 +7,10 @@
  *
  * Each such image is counted, and compared with those that power cuts alone leave before the op is acknowledged. If it
  * has a twin there, no recovery can do better without doubting the power cut too.
+ *
+ * In a cluster, about three quarters of the images have such a twin. In nearly all others, a write was misplaced onto
+ * the op's own slot, or the slot is outdated and its header is bad. To doubt such slots, recovery would have to give up
+ * its vote after damage to a header sector alone.
  */
 import { headerSize, sectorSize } from "../../../src/core/limits.ts";
 import {

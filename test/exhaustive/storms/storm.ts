@@ -6,6 +6,11 @@
  * - A run is determined by its storm.
  * - One file at a time is lost. The same replica may lose its replacement too.
  * - Every damaged block or reply has had an intact copy on a file that is left (rot.ts).
+ *
+ * Some losses need five or six faults in a certain order, such as a hung disk, two runs of `recover` and a late
+ * message. That is beyond any complete search, and the simulator is too slow to try enough orders. A storm is a random
+ * list of such moves on two, three or five replicas, and takes a third of a second. Storms include what the search of
+ * elections leaves out. They damage no journal and run no earlier release; the simulator does both.
  */
 import { sectorSize } from "../../../src/core/limits.ts";
 import { Command } from "../../../src/wire/header.ts";

@@ -4,6 +4,10 @@
  *   faults, with samples of what the folder reports ▶ a following backup becomes healthy and current ▶ full restores
  *
  * Some faults replace the whole cluster. Its addresses stay, so a backup that is running meets the new one.
+ *
+ * Faults strike the backup's process, its folder, the replicas and a simulated `rsync` that copies the folder. Only
+ * injected damage that the backup has had no time to see excuses a refused restore (restores.ts). The replicas' clocks
+ * are correct, and the ledgers are too small for sorted runs or full segments.
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import { exponential } from "../streams.ts";

@@ -12,6 +12,9 @@
  *
  * A seed may have an old log, a trial, both or neither. If the old release refuses a file, the next start is of this
  * release. All draws come from the rollout's own stream.
+ *
+ * Replicas of one version share any change to a layout, so only a comparison with a release can find it. Canaries and
+ * the checks of bad states apply only to the current code.
  */
 import {
   levelFirst,

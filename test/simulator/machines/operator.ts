@@ -6,6 +6,8 @@
  *
  * A machine that the operator has given up returns at any later moment, and `weather.ts` goes on throughout.
  * `judge.ts` checks safety. This file checks that the cluster serves again, and has every op in the end.
+ *
+ * Disks are not damaged. These seeds have `--log`, but cannot be shrunk, and have no timeline or saved disks.
  */
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import { levelServed } from "../../../src/core/format-level.ts";

@@ -6,6 +6,8 @@
  * One model spans all of them, so an op that any replica has executed must stay. The operator is careless: a resize is
  * tried with any set of files, while the other replicas keep running. It may refuse, but must not lose an op. It
  * may change the format too, and the power may fail while it retires the old files.
+ *
+ * Disks are not damaged. test/restore/reformat.test.ts kills the real command between its steps.
  */
 import type { NewFormat } from "../../../src/backup/reformat.ts";
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";

@@ -1,6 +1,9 @@
 /**
  * `pacioli simulate --seed=N --shrink`: finds the parts of a seed that its failure needs. Prints the end of the log,
  * then the shortest command that reproduces the failure.
+ *
+ * Removing a fault changes the timing, so some irrelevant faults may remain. Seeds that crash the simulator cannot be
+ * shrunk.
  */
 
 import { Progress } from "../../../src/cli/progress.ts";

@@ -1,6 +1,9 @@
 /**
  * Writes the timeline page: one HTML file with its script, styles and data inside, which makes no network requests. A
  * content security policy holds the browser to that: it runs this script alone, whatever texts of the run may say.
+ *
+ * In a lane, the line is the log's head, the area shows executed ops, and diamonds are checkpoints. Hatched requests
+ * got no reply. The page keeps the last 300,000 messages.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

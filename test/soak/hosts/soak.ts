@@ -5,6 +5,11 @@
  *
  * Invariant: a pause ends only with proof from after the healing. That is the answer to a new call, or a new write in
  * the feed or the backup. For the replicas, it is that all hear each other.
+ *
+ * The hosts have IPv4, a name server and TLS, and no packet can leave them. The gateway only reads. A table shows the
+ * longest pause after each kind of fault, beside the promised time, but only a pause of five minutes fails the run.
+ * `node scripts/download.mjs test-hosts` gets the programs that this needs. The trial `--healthy=load` needs 1 kB in
+ * $TMPDIR for each transfer.
  */
 import { Checker } from "../checker.ts";
 import { Clients } from "../clients.ts";

@@ -7,6 +7,9 @@
  * - Every delay gets one whole round, however long that takes. Only that round has the full load and loses a file.
  * - The load stops only while sums are checked. Lookups of the newest and of old keys never do.
  * - After every fault, all replicas must be ready again and a hold must expire, both under load.
+ *
+ * The three replicas have production files and small caches. At the end, the book must have every entry once, and all
+ * data files must pass `inspect integrity`. Pauses are printed, but only one of five minutes fails the run.
  */
 import { statfsSync } from "node:fs";
 import { openBooks } from "../../../src/books/index.ts";
