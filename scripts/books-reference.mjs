@@ -1,7 +1,8 @@
 // Writes docs/reference/books.md from the declarations and doc comments of `pacioli/books`.
 //
-// The page has every export, and every type of this project that an export refers to. A kind of declaration or member
-// that the script cannot show is an error, so nothing is left out silently.
+// The page has every export, and every type of this project that an export refers to. Of a type that only computes other
+// types, it has just the description. A kind of declaration or member that the script cannot show is an error, so nothing
+// is left out silently.
 // Usage: node scripts/books-reference.mjs [--print]
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -57,10 +58,14 @@ function namesIn(node) {
   return [...(own?.name ? [own.name] : []), ...Object.values(node).flatMap(namesIn)];
 }
 
+/** No user writes or reads their definitions. */
+const computing = new Set(["ChartNames", "MoneyLike", "NamesAtDepth", "NamesOf", "Nullable"]);
+
 const exported = exportsOf(moduleAt(join(root, "src/books/index.ts")));
 const shown = new Map(exported.map((declaration) => [declaration.name, declaration]));
 // The loop also visits what it adds.
-for (const { module, node } of shown.values()) {
+for (const { name: owner, module, node } of shown.values()) {
+  if (computing.has(owner)) continue;
   for (const name of namesIn(node)) {
     const declaration = shown.get(name) ?? declarationIn(module, name);
     if (declaration !== undefined) shown.set(name, declaration);
@@ -82,7 +87,7 @@ function commentOf({ text, comments }, node) {
 }
 
 const link = (name) => `[\`${name}\`](#${name.toLowerCase()})`;
-const cell = (text) => text.replace(/\s+/g, " ").replaceAll("|", "\\|");
+const oneLine = (text) => text.replace(/\s+/g, " ").trim();
 
 /** Optional fields also take `undefined`, which the page says once. */
 function codeOf({ text }, { start, end }) {
@@ -97,16 +102,21 @@ function linkedType(code) {
     .replace(/"[^"]*"|\b[A-Z]\w+/g, (word) => (shown.has(word) ? link(word) : word));
 }
 
+/** Nearly every signature has these, so the introduction links them once. */
+const everywhere = new Set(["Names", "Nullable"]);
+
 /** A code block cannot have links, so they follow it. */
 function codeBlock(code, node) {
-  const names = [...new Set(namesIn(node))].filter((name) => shown.has(name));
+  const names = [...new Set(namesIn(node))].filter(
+    (name) => shown.has(name) && !everywhere.has(name),
+  );
   return [
     `\`\`\`ts\n${code}\n\`\`\``,
     names.length > 0 ? `See ${names.map(link).join(", ")}.` : "",
   ];
 }
 
-function memberRow(module, member) {
+function memberItem(module, member) {
   const { key, name = key.name, optional, typeAnnotation, value } = member.parameter ?? member;
   const isMethod = member.kind === "method";
   const range = isMethod
@@ -115,32 +125,47 @@ function memberRow(module, member) {
   const code = codeOf(module, range);
   const type = linkedType(optional ? code.replace(/\s+\| undefined$/, "") : code);
   const label = `${member.static ? "static " : ""}${name}${optional ? "?" : ""}`;
-  return `| \`${label}\` | ${cell(type)} | ${cell(commentOf(module, member))} |`;
+  const comment = commentOf(module, member);
+  return oneLine(`- \`${label}\`: ${type}${comment && `. ${comment}`}`);
 }
 
-function memberTable(module, node) {
+function memberList(module, node) {
   const parents = node.extends ?? (node.superClass ? [node.superClass] : []);
   const members = node.body.body.flatMap((member) =>
     member.kind === "constructor"
       ? member.value.params.filter(({ parameter }) => parameter)
       : member,
   );
-  const rows = members.map((member) => memberRow(module, member));
+  const parameters = node.typeParameters ? oneLine(codeOf(module, node.typeParameters)) : "";
   const inherited = parents.map((parent) => linkedType(codeOf(module, parent))).join(" and ");
   return [
-    node.typeParameters
-      ? `Generic: \`${node.id.name}${codeOf(module, node.typeParameters)}\`.`
-      : "",
-    inherited && `Has all members of ${inherited}.`,
-    rows.length > 0 ? ["| Member | Type | Notes |", "| --- | --- | --- |", ...rows].join("\n") : "",
+    // The introduction explains `N`.
+    ["", "<N extends Names = Names>"].includes(parameters)
+      ? ""
+      : `Generic: \`${node.id.name}${parameters}\`.`,
+    inherited && `Extends ${inherited}.`,
+    members.map((member) => memberItem(module, member)).join("\n"),
   ];
 }
 
+/** A constant whose values repeat their keys, such as the codes of errors. */
+function keyList(module, { properties }) {
+  const items = properties.map((property) => {
+    const { key, value } = property;
+    if (value.value !== key.name) throw new Error(`the value of ${key.name} is not its name`);
+    return oneLine(`- \`${key.name}\`: ${commentOf(module, property)}`);
+  });
+  return [items.join("\n")];
+}
+
 function bodyOf({ name, module, node }) {
+  if (computing.has(name)) return [];
+  const constant = node.declarations?.[0].init.expression;
+  if (constant?.type === "ObjectExpression") return keyList(module, constant);
   switch (node.type) {
     case "TSInterfaceDeclaration":
     case "ClassDeclaration":
-      return memberTable(module, node);
+      return memberList(module, node);
     case "FunctionDeclaration":
       return codeBlock(codeOf(module, { start: node.start, end: node.returnType.end }), node);
     case "TSTypeAliasDeclaration":
@@ -182,8 +207,9 @@ const paragraphs = [
   "<!-- Generated from the types and their comments. Edit those, then run: node scripts/books-reference.mjs -->",
   `This page lists all [functions](#functions), [methods](#books), [errors](#errors) and [types](#types) of the library.
 [Books](../books.md) and [Reports](../reports.md) explain them with examples, and the [glossary](../glossary.md) defines
-the terms. A member marked \`?\` is optional. In an argument, it may also be \`undefined\`.
-The parameter \`N\` holds the [names of a chart](../guide/charts.md#names-that-the-compiler-checks). Without it, all are strings.`,
+the terms. A member marked \`?\` is optional. In an argument, it may also be \`undefined\`, and in a ${link("Nullable")}
+one \`null\`. A type whose members mention \`N\` takes it as an optional parameter. It holds the ${link("Names")} of a
+[typed chart](../guide/charts.md#names-that-the-compiler-checks). Without it, all names and amounts are plain strings.`,
   "## Functions",
   ...sectionOf(functions),
   "## `Books`",

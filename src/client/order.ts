@@ -9,6 +9,11 @@
  * | read    | read  | is sent behind it, and is repeated if it has seen an older state          |
  * | read    | write | waits for the reply, because a read that is repeated would see that write |
  *
+ * On a connected client with no other call open, a call is sent at once, or for books when the current synchronous code
+ * has ended. Otherwise it may wait, and a later call of another operation can pass it. The rules with a read hold only
+ * for calls that take one request. A report, `update`, `define`, a long `postMany` and the first `post` to a new or
+ * changed book take several. So may a write while an earlier one of its `Books` is unanswered.
+ *
  * All reads are related, even those of different books: another client may write to both.
  *
  * The last rule spares a read that `follows`, until it is the oldest of its source. With one request in flight it would

@@ -63,7 +63,7 @@ export class TransferBatch {
     this.at += eventWords;
   }
 
-  /** Empties the batch for reuse. */
+  /** Empties the batch for reuse. That is safe as soon as `createTransferBatch` has returned. */
   clear(): void {
     this.words.fill(0, 0, this.count * eventWords);
     this.count = 0;

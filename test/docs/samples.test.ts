@@ -83,10 +83,8 @@ test("programs run and print what the page says", async () => {
     if (moduleName(block) !== undefined) continue;
     const file = join(folder, `${name.replace(/\W/g, "-")}.mjs`);
     writeFileSync(file, block.text);
-    // On the common server, a pending transfer of an earlier sample could expire and add a change event.
-    const { port } = block.text.includes("getChangeEvents") ? (await startFresh()).server : server;
     // The first argument of a program is where its ledger is: an address, or a file of its own.
-    const ledger = block.text.includes("pacioli/embedded") ? "books.pacioli" : String(port);
+    const ledger = block.text.includes("pacioli/embedded") ? "books.pacioli" : String(server.port);
     const outcome = await run([file, ledger]);
     expect(outcome, name).toMatchObject({ code: 0, stderr: "" });
     if (printed !== undefined) expect(outcome.stdout, name).toBe(printed);

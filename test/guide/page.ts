@@ -67,8 +67,7 @@ export class Recipes {
     const ledger = await openLedger(join(temporaryFolder(), "books.pacioli"));
     const books = await booksOver(ledger);
     const scope = { ...clientModule, ...books, console: { log: () => {} } };
-    const limits = await run(programWith("// limits.mjs"), scope, ["setLimit"]);
-    return new Recipes(ledger, books, { ...scope, ...limits });
+    return new Recipes(ledger, books, scope);
   }
 
   /**
@@ -76,9 +75,7 @@ export class Recipes {
    * @returns What it calls by these names.
    */
   take<Taken>(mark: string, ...names: (keyof Taken & string)[]): Promise<Taken> {
-    // A limit per minute would be over before a busy machine has tested it.
-    const text = programWith(mark).replace("timeout: 60,", "timeout: 6000,");
-    return run(text, this.scope, names) as Promise<Taken>;
+    return run(programWith(mark), this.scope, names) as Promise<Taken>;
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,4 @@
-/** The limits of the gateway. docs/gateway.md lists them. */
+/** The limits of the gateway. docs/gateway.md names those that a caller is likely to meet. */
 
 const kib = 1024;
 const mib = 1024 * kib;

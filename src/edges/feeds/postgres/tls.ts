@@ -1,6 +1,8 @@
 /**
  * Decides whether a connection to PostgreSQL uses TLS, and what it checks.
  *
+ * A file that the settings name must exist. Unlike libpq, this accepts a private key that other users can read.
+ *
  * Invariants:
  * - Where clear text is banned, only `disable` connects without TLS. With `prefer` and `allow`, anybody on the way could
  *   choose clear text, so they become `verify-full`.
