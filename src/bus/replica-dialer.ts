@@ -1,6 +1,6 @@
 /**
  * Dials one replica again and again (dial/dial.ts), for as long as its owner needs a connection. Every dial, including
- * the first, follows the delay of docs/protocol/wire.md §1: 50 ms + uniform [0, min(950, 50 · 2^n)] ms, where n counts
+ * the first, follows a delay of 50 ms + uniform [0, min(950, 50 · 2^n)] ms, where n counts
  * the dials since that replica last answered.
  *
  * A slow attempt is abandoned for a new one. When the network drops packets, the kernel retransmits at growing

@@ -1,6 +1,6 @@
 /**
  * The timeouts of elections and handover, in ticks of 10 ms. They only work together: most must outlast the repetition
- * of some message. docs/protocol/replication.md lists them as times. Repair, pacing and clients keep their own.
+ * of some message. Repair, pacing and clients keep their own.
  *
  * Invariants:
  * - No timeout bears on safety, except on how old a copy of a file must be to be caught. A wrong one causes or delays a

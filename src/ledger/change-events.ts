@@ -1,6 +1,6 @@
 /**
  * get_change_events: every created transfer and every expired pending transfer, ordered by event time, with both
- * accounts as they were right after the event (docs/protocol/operations.md §14.6).
+ * accounts as they were right after the event (docs/protocol/operations.md §14.2).
  *
  * Transfers and expiries are in separate tables, each ascending in time. The query works in chunks: it takes from both
  * as many rows as the chunk may need, and merges them by timestamp.

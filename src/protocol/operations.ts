@@ -74,7 +74,7 @@ export const registerReplyBodySize = 64;
 
 /**
  * In the prepare of a `register`, this word of the body limits the sessions of the client's owner; 0 for no limit. The
- * owner is the upper half of the client id, from word `clientOwnerWord` on (docs/protocol/wire.md §6).
+ * owner is the upper half of the client id, from word `clientOwnerWord` on.
  */
 export const registerSessionsMaxWord = 1;
 export const clientOwnerWord = 2;

@@ -1,5 +1,5 @@
 // @module-tag quick
-/** The change feed (docs/protocol/operations.md §14.6). */
+/** The change feed (docs/protocol/operations.md §14.2). */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { makeAccount, makeQueryFilter, makeSettling, makeTransfer } from "../reference/make.ts";
