@@ -1,6 +1,6 @@
 // Builds build/pacioli.node with the C++ compiler of the system, when its inputs changed. No
-// node-gyp: the headers come from npm packages, so neither Python nor a download is needed (see
-// docs/internals/decisions.md §1). A system without a compiler gets one warning and the
+// node-gyp: the headers come from npm packages, so neither Python nor a download is needed, and
+// nothing compiles on every install. A system without a compiler gets one warning and the
 // portable backend. The addon is for the system that the compiler targets, so $CXX may name a cross-compiler.
 // Usage: node scripts/build-addon.mjs [--quiet] [--progress] [--sanitize] [--objects LIST] [--out FILE] [--zig-target TRIPLE]
 //        node scripts/build-addon.mjs --digest, which only prints a digest of the sources

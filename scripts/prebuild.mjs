@@ -2,7 +2,12 @@
 // Usage: node scripts/prebuild.mjs [--all | SYSTEM…]
 //
 // Without arguments, it adds the addon that the local compiler has built. With them, it cross-compiles with Zig, which
-// it takes from $PACIOLI_ZIG, or else from conda-forge with micromamba.
+// it takes from $PACIOLI_ZIG, or else from conda-forge with micromamba. Zig brings the headers of all systems and of
+// old versions of glibc. The addons are small enough to share one package, which then also works when `node_modules` is
+// copied to another system. One binary serves every version of Node.js (Node-API 8), and detects AES at load time.
+//
+// A cross-compiled addon contains its C++ library, and has no symbols: build one locally for a readable stack trace.
+// One that is built on Debian 12 needs glibc 2.34 and the libstdc++ of GCC 11.
 //
 // Invariant: afterwards, every addon there is built from the present sources. The loader would not notice every old one.
 import { execFileSync, spawnSync } from "node:child_process";

@@ -1,6 +1,9 @@
 /**
  * A base is a checkpoint from which a restore replays the log. Its file holds the checkpoint state, and says which
  * blocks of which packs belong to it. Bases share the packs of blocks that have not changed.
+ *
+ * Bases are not joined, and a survey reads all of them. Without `--keep`, its time grows with the square of their
+ * number.
  */
 
 import { join } from "node:path";

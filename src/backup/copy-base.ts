@@ -2,6 +2,9 @@
  * Copies one checkpoint from a replica that holds it. Every block is verified against its reference. A block that a
  * pack already has is not fetched, so a later base costs only what has changed.
  *
+ * A base takes about 50 bytes of memory per block in this process, and its hold as much per copied block in the
+ * replica. It arrives at 2 MiB per round trip, and the log at 1 MiB.
+ *
  * Invariants:
  * - A base is returned only if every block of its checkpoint is in a durable pack.
  * - An attempt that fails keeps its packs, so the next one starts further on.

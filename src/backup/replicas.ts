@@ -5,6 +5,9 @@
  * An idle cluster logs nothing, yet its backup must not look old. So the primary claims "no op after N has a timestamp
  * up to T". A primary that was replaced could be wrong about that.
  *
+ * If the cluster's clock steps back, the end that records such a claim overstates by that much until the next one
+ * replaces it.
+ *
  * Invariant: a claim counts only after a replication quorum was still in the primary's view when asked afterwards.
  * Every view change includes one of those replicas, so no later view had begun at T.
  */

@@ -45,7 +45,7 @@ function blocksOf({ refs }: AppendTable): number[] {
   return blocks;
 }
 
-/** The same by the rule of docs/internals/storage.md, for a table that had `before` rows at the raise. */
+/** The same by the rule of src/storage/tables/sheet-packer.ts, for a table that had `before` rows at the raise. */
 function expectedBlocks(salts: readonly number[], before: number): number[] {
   const blocks = Array<number>(Math.floor(before / sheetRows)).fill(1);
   const fits = (first: number, sheets: number): boolean => {

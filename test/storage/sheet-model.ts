@@ -1,4 +1,4 @@
-/** The blocks of a run's sheets, as docs/internals/storage.md describes them, written down a second time. */
+/** The blocks of a run's sheets, as src/storage/runs/block-shape.ts describes them, written down a second time. */
 import { blockHeaderWords, blockWords, partWords, payloadWords } from "../../src/storage/format.ts";
 
 /** An entry is one integer. A sheet is the entries of one of the run's blocks. */

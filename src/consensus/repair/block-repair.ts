@@ -23,6 +23,8 @@
  * second, until requests have stopped expiring for a while.
  *
  * Bounds: the storage wants at most `repairsMax` blocks, and all of them may be in flight.
+ *
+ * A block that is late is requested from another peer too, so a state sync can waste half of a very slow link.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";

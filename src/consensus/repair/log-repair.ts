@@ -7,6 +7,8 @@
  * cluster waits for it, and perhaps only one of them is up and has what it lacks.
  *
  * Bounds: one request for headers, `prepareRequestsMax` for prepares, `servesMax` reads for peers.
+ *
+ * A peer drops requests beyond its reads. They are repeated, which slows a follower that catches up after a restart.
  */
 
 import type { Message } from "../../bus/message-pool.ts";

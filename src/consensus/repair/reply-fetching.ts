@@ -6,6 +6,8 @@
  *
  * Under load, most sessions have moved on, and peers deny their replies. The log replaces those after the sync.
  *
+ * One denial ends the wait, even from a peer whose copy is damaged. The replica asks again once it is open.
+ *
  * Invariants:
  * - Only an answer ends the wait for a reply. Silence does not.
  * - The state is not open, so nothing else uses the session table. Opening restores it once more.

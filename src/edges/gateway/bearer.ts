@@ -106,6 +106,7 @@ export class Bearer {
     private readonly budget: BookBudget,
   ) {
     this.known = token === null;
+    // Without `tokenOnly`, a replica that has no access file would admit any caller by the gateway's certificate.
     this.security = token === null ? {} : { tls: options.tls, token, tokenOnly: true };
   }
 

@@ -3,6 +3,9 @@
  * a named pipe on Windows and an abstract socket on Linux. The kernel gives a name to one listener at a time, and frees
  * it when the process ends. The listener reads nothing and answers nothing.
  *
+ * As with a TCP port, a local program that takes the name first prevents the start. On Windows, FAT and exFAT may
+ * change the file's id in a rename.
+ *
  * Invariants:
  * - Every holder takes it, also with the addon, because the next process may have no other means.
  * - It only ever refuses. A container with its own network has its own names, so getting the name does not prove

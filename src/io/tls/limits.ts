@@ -1,4 +1,4 @@
-/** What peers can make the TLS layer spend. docs/internals/server.md explains how the limits work together. */
+/** What peers can make the TLS layer spend. handshakes.ts explains how the limits work together. */
 
 export interface TlsLimits {
   /** Accepted connections whose first message has not been answered. They hold no TLS state. */

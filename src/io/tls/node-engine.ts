@@ -4,6 +4,8 @@
  *
  * `node:tls` judges certificates after the handshake, so it sends no alert for a bad one. It cannot start a key update.
  * As a server it sends tickets, which nothing accepts.
+ *
+ * It verifies all of a forged chain, which can take 0.15 s. The addon refuses one at the first missing issuer.
  */
 import type { X509Certificate } from "node:crypto";
 import { Duplex } from "node:stream";

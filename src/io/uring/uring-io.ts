@@ -4,6 +4,11 @@
  *
  * A `FileHandle` is a file descriptor; its owner opened it, and closes it once no operation on it is in flight. See
  * docs/internals/server.md.
+ *
+ * The ring uses no polling thread (`IORING_SETUP_SQPOLL`). On two cores, that costs 30 to 70 % of the throughput, and
+ * under load one system call already carries 5 to 40 operations. It registers no buffers either. They gain less than 5
+ * %, raise the memory of a new server from 120 to 490 MiB, and count as locked memory, of which a user often has only 8
+ * MiB.
  */
 import { assert } from "../../core/assert.ts";
 import type { ComputeIo, FileHandle, FileIo, Io, IoStats, OnTurn, TimerIo } from "../io.ts";

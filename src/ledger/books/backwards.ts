@@ -9,6 +9,8 @@
  * - It is a top-up: it credits the branch under a minimum.
  * - The name has both bounds, so that the other one binds. This bound held before, so a smaller amount would pass too.
  *
+ * The refusal has no status of its own, because earlier libraries would take a new one for a broken reply.
+ *
  * Invariant: this only adds refusals, and none for a name whose accounts can have only one side.
  */
 import { expectWords } from "../../protocol/books/entry.ts";

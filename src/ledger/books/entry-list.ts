@@ -6,6 +6,8 @@
  *     closed ─ open ─▶ judging ─┬─ all are accepted ─▶ booking ─────────────────────────────┬─▶ closed
  *                               └─ one is not ─▶ refused: the rest is only compared by key ─┘
  *
+ * Keeping the judged drafts would save the second pass, but each takes about a megabyte.
+ *
  * Invariants:
  * - The reply has a result for every item of a list, or for none.
  * - Judging has reserved all rows and words of the reply that booking needs. Work counts only while judging.

@@ -8,6 +8,17 @@
  * A committed op that fails an assertion stops every replica, and does so again at each start. So an assertion must
  * follow from checks that all releases make, and must not assume that two names have different keys. That is why a draft
  * is examined only after the rules, which compare each account's currency, and why nothing here compares ledgers.
+ *
+ * No request can break the assertions of books, for these reasons:
+ *
+ * - Each currency's debits equal its credits, because the rules compare a line's currency with both accounts' rows.
+ * - Totals stay below 2^125, because the rules refuse more, even with `force`, and an expiry only subtracts.
+ * - The accounts stay closed, because only the end of a closing transfer reopens one, and a closed account gets none.
+ * - A released line is pending, because a hold ends once, and a part replaces all its pending transfers. Those have no
+ *   timeout, and plain clients cannot post or void them.
+ * - What is left to reverse stays within a line's amount, because each change that takes is checked, and a bounce gives
+ *   back only what its refund has taken.
+ * - An accepted list is accepted again, because both passes see the same state, and the first reserves its rows.
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";

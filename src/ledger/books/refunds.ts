@@ -8,6 +8,11 @@
  * target. What a changed reversal loses or gains, its own target gains or loses. A first refund of an entry without items
  * need not net, because what it leaves is at the end of its record. Neither does a reversal from before level 9, nor its copy.
  *
+ * A remainder also has the refunded sum of each item. What is left of each line would not suffice: a goodwill refund
+ * lowers the first line, and that line's item can still be returned. Older bounces do not start to count at the raise,
+ * because stored entries would then change their `state`, and an import would book other amounts for a reversal without
+ * lines.
+ *
  * Invariants:
  * - What is left of a pair is never below zero or above its amount, in any entry. So net refunds never exceed the original.
  * - Once an entry has remainders, in its record or as their owner, all later reversals of it net. So its newest remainder

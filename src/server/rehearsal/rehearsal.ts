@@ -5,6 +5,9 @@
  * The member listens, votes and serves throughout. The rehearsal runs in slices between the turns of its loop, and only
  * keeps it from reporting `ready`. It ends early, and for good, as soon as anybody is waiting for the member.
  *
+ * A rehearsal takes about 4 s of processor time, and borrows about 100 MiB. To check a change, start a new cluster with
+ * `node --trace-opt --trace-deopt`, and count the lines after `listening on`.
+ *
  * Invariants:
  * - No slice begins after a client's request has arrived.
  * - The member of a new ledger rehearses only until the cluster has work for it.

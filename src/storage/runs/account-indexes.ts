@@ -1,5 +1,8 @@
 /**
  * The sorted indexes over accounts as the ledger sees them: the `AccountIndexes` of ledger/store.ts.
+ *
+ * They share the cuts of transfers, because a schedule of their own would duplicate all pacing state. The price is
+ * small runs if accounts are seldom created.
  */
 import type { BlockFetcher } from "./block-fetcher.ts";
 import { IdFinder } from "./id-finder.ts";

@@ -13,6 +13,10 @@
  *
  * So division gives the part of an entry, and that part is enough to read it. Where a method gets words[blockAt …), it
  * touches only the parts of the entries that it was asked about.
+ *
+ * A group stores differences from its lowest value. Differences from the entry before took the same room on real
+ * blocks, but would not let a search read any entry directly. A block has a fixed number of entries, because filters,
+ * merges and their pace count on that.
  */
 import { assert } from "../../core/assert.ts";
 import { u128Compare } from "../../core/u128.ts";

@@ -12,6 +12,9 @@
  * replace each other, so random ids beyond the budget do not keep reloading filters.
  *
  * Time is the number of ids that were looked up, modulo 2^32. A stamp that wraps only delays an eviction.
+ *
+ * Evicting whole filters would cost several reads per id as soon as the budget is short. Folding them would need an
+ * allocator for several sizes. The hashes are not secret, so crafted ids can slow lookups, but cannot change results.
  */
 import { assert } from "../../core/assert.ts";
 import {

@@ -12,6 +12,11 @@
  *
  * Work that is due at the end of an op completes then, however long the op waits for reads and memory. So runs, merges
  * and addresses are a function of the ops alone.
+ *
+ * Merges advance by the slower of ops and rows. At full load, a bar has twice the rows that a cut needs, so by rows
+ * alone they would run at double speed and then idle. The price is that small ops after a heavy load inherit its
+ * merges. A cut needs 2^17 rows, because 2^18 just exceeds a full bar. Entries in memory are rebuilt from their rows at
+ * a start, because storing them would rewrite megabytes per checkpoint.
  */
 import { assert } from "../../core/assert.ts";
 import type { Grid } from "../grid/grid.ts";

@@ -5,6 +5,8 @@
  *
  * Correctness does not depend on an exact order. An index that had no entries in some cuts merges at other
  * times than the rest, so several merges may write at once, or none. Each still meets its own deadline.
+ *
+ * Freeing the inputs bit by bit would save more space, but readers would then have to consult the unfinished output.
  */
 
 import { rowsBefore } from "./cut-position.ts";

@@ -7,6 +7,9 @@
  * Sorting, merging and searching treat a position like a row. Entries of single rows, from before the format level that
  * has masks, have 0 in word 3 and remain in the same runs.
  *
+ * Entries that only say that some of their rows match would turn the intersection of two conditions into a scan of
+ * rows.
+ *
  * Invariants:
  * - A generation has one entry per key and span. So its entries depend on its rows alone, not on the sizes of ops.
  * - For one key, positions rise with rows. A cut may split a span, but then the later entry has the higher bits.

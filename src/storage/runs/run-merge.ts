@@ -7,6 +7,9 @@
  *
  * Building a block needs two blocks of each input in memory. An output block has as many entries as an input block, so
  * it consumes at most the rest of one and all of the next.
+ *
+ * Merging eight runs instead of four would save a third of the merges, but every lookup would visit more runs. Moving
+ * time-ordered ids between levels without rewriting them would need short blocks inside a run.
  */
 import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildPartsMax } from "../../native/kernels/sorted-runs/build-task.ts";

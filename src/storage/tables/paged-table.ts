@@ -15,6 +15,10 @@
  *
  * Rows have fixed places in memory. An absent page's memory is discarded, and the page later returns to the same place.
  * So a row is found by its number, whether or not all pages fit into memory.
+ *
+ * A buffer pool would add a dependent load to every access, and `mmap` would read unverified pages and write at
+ * arbitrary times. The price of fixed places is that eviction needs the addon (`madvise`), and that such memory has no
+ * huge pages.
  */
 import { assert } from "../../core/assert.ts";
 import { pageSize } from "../../core/limits.ts";

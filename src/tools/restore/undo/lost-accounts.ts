@@ -7,6 +7,9 @@
  * No mark helps either at the op's level. So the rewrite notes the accounts that such an entry needs (findings.ts), and the
  * next one opens them with holds of zero (copy/opening-holds.ts), right before the emptied entry that had opened them.
  *
+ * Dividing a list would need no such holds, but feeds and later undos would lose the list, and one large entry cannot
+ * be divided.
+ *
  * Invariants:
  * - The emptied entry had opened these accounts on that day, so no rule refuses the holds.
  * - The holds and their releases take at most four nanoseconds for each line, and that entry's span has five. Each is an
