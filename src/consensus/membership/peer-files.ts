@@ -17,6 +17,10 @@
  *   half of the replicas reject its file. A replica with a blank file has nothing to lose, and stops at the first
  *   rejection. A restored file also stops if a majority of the files come from a later attempt at its restore.
  * - A ping of a file that has been replaced is rejected, but never stops this replica. It may only have arrived late.
+ *
+ * Two mistakes lose no write, but can stop a correct file, and so cost a quorum until the operator runs `recover` or
+ * `restore`. A file from `recover` that never began its rebuild counts as a new run of `recover`, if its successor is
+ * not connected. And if the clock went back between two runs of `recover`, the earlier file can displace the later one.
  */
 
 import type { Message } from "../../bus/message-pool.ts";

@@ -7,6 +7,9 @@
  * - Strays stop no replica that a majority of correct files reaches.
  * - A ping that the network repeats counts once.
  * - Such a stop changes nothing in the file. The next start is judged anew.
+ *
+ * A stray that reaches only a minority does not stop. It slows the cluster down, and the replicas log
+ * `peer_wrong_file`.
  */
 import { bitCount } from "../../core/bits.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";

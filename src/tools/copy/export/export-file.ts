@@ -1,4 +1,10 @@
-/** Writes one export file from a client or an embedded ledger. Only a few pages of rows are in memory at a time. */
+/**
+ * Writes one export file from a client or an embedded ledger. Only a few pages of rows are in memory at a time.
+ *
+ * The snapshot is at `--until`, or at the newest record if that is earlier. A time inside a linked chain or an atomic
+ * list moves to just before it. Rows are in the order of creation. Beside the output, an export of accounts or balances
+ * needs 128 bytes per account, and one from a backup needs room for a data file.
+ */
 import { type FileHandle, open } from "node:fs/promises";
 import { read128 } from "../../../client/fields.ts";
 import { AccountFlags } from "../../../client/records.ts";

@@ -1,6 +1,10 @@
 /**
  * Turns a table into accounts or transfers. Columns are found by name, in any order. Unless a file is declared edited,
  * reading it to its end proves that it is a whole and unchanged export.
+ *
+ * In an edited file, a missing optional column is 0, but a post or void inherits the user data of its hold. Parquet
+ * decimals are exact, so `12.00` is 12, and floating-point types are refused. Parquet timestamps without a zone are in
+ * `--zone`, or else UTC.
  */
 
 import { writeAccount, writeTransfer } from "../../../client/codec.ts";

@@ -10,6 +10,9 @@
  *
  * Invariant: every named transfer and entry was in the ledger and is removed, or there is no result. Every key of the
  * old ledger is still used.
+ *
+ * The log is replayed three times, and in rare cases over a dozen times. Each entry or hold that changes takes a few
+ * hundred bytes of memory.
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
