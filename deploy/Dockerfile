@@ -1,6 +1,15 @@
 # The image of a replica or the backup. From the project's folder:
 #   docker build -f deploy/Dockerfile -t pacioli .
-# docs/operating/deploy.md says how to run it.
+# docs/operating/deploy.md says how to run a cluster.
+#
+# By default, the image runs one server that admits only clients with a certificate. Make the certificates on your own
+# machine, here for a server at 10.0.0.1:
+#     pacioli certificates --hosts=10.0.0.1 tls
+# Copy ca.pem, replica.pem and replica.key to /etc/pacioli/tls/ on the server, and run there:
+#     chown 1000 /etc/pacioli/tls/*
+#     docker run --rm -v pacioli-data:/data pacioli format --cluster=7 /data/0.pacioli
+#     docker run -d --stop-timeout 600 -v pacioli-data:/data -v /etc/pacioli/tls:/tls:ro -p 3001:3001 pacioli
+# Clients connect with ca.pem, client.pem and client.key.
 FROM node:26-bookworm AS build
 WORKDIR /source
 COPY . .

@@ -1,5 +1,32 @@
 # Three replicas and a continuous backup: see docs/operating/deploy.md.
-# Set the image (three places), the cluster id and the volumes' sizes.
+#
+# Install:
+# 1. In a clone, build and push the image:
+#     docker build -f deploy/Dockerfile -t registry.example.com/pacioli:1 .
+#     docker push registry.example.com/pacioli:1
+#     kubectl create namespace pacioli
+#     kubectl config set-context --current --namespace=pacioli
+# 2. In a copy of this file, set the image (three places), the cluster id and the volumes' sizes. Choose a storage class
+#    with block storage. If the cluster's domain is not `cluster.local`, change it here and in the next step.
+# 3. Make the certificates once, on your own machine. Every replica's pod can read all three replicas' keys. Keep the
+#    other keys out of the cluster. Your services use `app.pem`; adapt their rights in `access.json`.
+#     domain=pacioli.pacioli.svc.cluster.local
+#     pacioli certificates --replica-count=3 --hosts=pacioli-0.$domain,pacioli-1.$domain,pacioli-2.$domain tls
+#     pacioli certificates --client=backup tls
+#     pacioli certificates --client=app tls
+#     kubectl create configmap pacioli-access --from-file=deploy/access.json
+#     kubectl create secret generic pacioli-tls --from-file=tls/ca.pem \
+#       --from-file=tls/replica-0.pem,tls/replica-1.pem,tls/replica-2.pem \
+#       --from-file=tls/replica-0.key,tls/replica-1.key,tls/replica-2.key
+#     kubectl create secret generic pacioli-backup-tls --from-file=tls/ca.pem,tls/backup.pem,tls/backup.key
+# 4. Run `kubectl apply -f kubernetes.yaml`. Once all three pods wait in `Init:0/1`, format their files, once, with your
+#    cluster id:
+#     for i in 0 1 2; do
+#       kubectl exec pacioli-$i -c wait -- pacioli format --cluster=7 --replica=$i --replica-count=3 /data/$i.pacioli
+#     done
+#     kubectl wait --for=condition=Ready pod -l app=pacioli --timeout=10m
+# Clients run inside the cluster, and get the three names of `ADDRESSES` below. Restrict ports 3001 and 9301 with a
+# NetworkPolicy.
 #
 # Check:
 # This shows three replicas as `ready`, and the latest restorable time:

@@ -46,19 +46,10 @@ function optionRow([name, { valueName, help, defaultText, required }]) {
 
 const optionTable = (options) => table(["Option", "Meaning [default]"], options.map(optionRow));
 
-/** These commands have a table of their own. */
-const detailed = ["format", "start", "backup", "restore", "feed"];
-/** The tools for developers leave their options to the help. */
-const onlyInHelp = ["benchmark", "simulate"];
+/** These commands have a table of their options. The others leave them to their help. */
+const detailed = ["format", "start", "backup", "feed"];
 
-function commandRow({ name, summary, options }) {
-  const names = ownOptions(options).map(([option]) => `\`--${option}\``);
-  let own = names;
-  if (detailed.includes(name)) own = [`[Below](#${name})`];
-  if (onlyInHelp.includes(name)) own = ["See `--help`"];
-  const client = isClient(options) ? ["[client options](#tls-options)"] : [];
-  return [`\`${name}\``, withCode(summary), [...own, ...client].join(", ")];
-}
+const commandRow = ({ name, summary }) => [`\`${name}\``, withCode(summary)];
 
 const replica = new ServerMetrics("none.pacioli").registry.getMetricsAsArray();
 const backup = createBackupRegistry(() => ({})).getMetricsAsArray();
@@ -79,7 +70,7 @@ const ownMetrics = (metrics) => metricTable(metrics.filter((metric) => !isCommon
 
 const tablesByPage = {
   "command-line.md": {
-    commands: table(["Command", "Purpose", "Options"], commands.map(commandRow)),
+    commands: table(["Command", "Purpose"], commands.map(commandRow)),
     client: optionTable(clientOptions),
     ...Object.fromEntries(detailed.map((name) => [name, optionTable(ownOptions(optionsOf(name)))])),
   },
