@@ -55,9 +55,12 @@ export function period() {
   return { from, through, knownAt } satisfies Period;
 }
 
-/** The tags of the entries that an income statement leaves out, from `closing=2023, closing=2024`. */
-export const excludedTags = (): string[] | undefined =>
-  here().fields["without"]?.split(/, *(?=[^,=]+=)/);
+/** Splits a list such as `closing=2023, closing=2024`. */
+export const tagsIn = (text: string | undefined): string[] | undefined =>
+  text?.split(/, *(?=[^,=]+=)/);
+
+/** The tags of the entries that an income statement leaves out. */
+export const excludedTags = (): string[] | undefined => tagsIn(here().fields["without"]);
 
 export function link(page: string, fields: Query = {}): string {
   const { book, currency, without } = here().fields;

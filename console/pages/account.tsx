@@ -29,6 +29,7 @@ import {
   Heading,
   Loaded,
   Stat,
+  Summary,
   tagLinks,
 } from "../parts/basics.tsx";
 import { entryColumns } from "../parts/entry-table.tsx";
@@ -52,13 +53,6 @@ const nameList = (book: Book, names: readonly string[] = []) => (
     {names.length > namesShown && <small>and {names.length - namesShown} more</small>}
   </>
 );
-
-const summaryTitles = [
-  ["opening", "Opening balance"],
-  ["debits", "Debits"],
-  ["credits", "Credits"],
-  ["closing", "Closing balance"],
-] as const;
 
 /** A group may have millions of moves between its own accounts, so a page stops looking after so many reads. */
 const readsMax = 10;
@@ -108,16 +102,7 @@ function Statement({ book, name, exact }: { book: Book; name: string; exact: boo
       <Loaded load={page}>
         {({ items, next, summary }) => (
           <>
-            {summary && (
-              <dl class="summary">
-                {summaryTitles.map(([part, title]) => (
-                  <div key={part}>
-                    <dt>{title}</dt>
-                    <dd>{book.figure(unitsOf(summary[part]))}</dd>
-                  </div>
-                ))}
-              </dl>
-            )}
+            {summary && <Summary book={book} figures={summary} />}
             <Paged next={next} at={book.knownAt}>
               <Table<StatementRow>
                 rows={showsAll ? items : items.filter(changes)}
@@ -162,7 +147,6 @@ function Settings({ book, account }: { book: Book; account: NamedAccount }) {
   const facts = {
     Minimum: limit(account.min),
     Maximum: limit(account.max),
-    Tags: tagLinks(account.tags),
   };
   return Object.values(facts).some(Boolean) ? (
     <Card title="Present settings">
@@ -209,7 +193,7 @@ function SharedLimit({ book, branch }: { book: Book; branch: NamedAccount }) {
   );
 }
 
-/** A group without a type has settings only while it is shared or frozen. */
+/** A group without a type is found only while it has settings or shared limits. */
 const settingsOf = (get: Get, book: Book, name: string): Promise<NamedAccount | null> =>
   get<NamedAccount>(book.path("accounts", name)).catch((error: unknown) => {
     if (error instanceof Problem && error.status === 404) return null;
@@ -239,12 +223,16 @@ export function Account({ book }: { book: Book }) {
     ]);
     return {
       account,
+      // As in reports, a name takes each tag that it lacks from the nearest one above.
+      tags: Object.fromEntries(
+        [...above, account].flatMap((each) => Object.entries(each?.tags ?? {})),
+      ),
       frozenBy: above.find(freezesBelow)?.name,
       branches: [...above, ...(account ? [account] : [])].filter(({ shared }) => shared),
       single: rule !== null && names.items.every((each) => each.name === name),
     };
   });
-  const { account, frozenBy, branches = [], single } = about.value ?? {};
+  const { account, tags, frozenBy, branches = [], single } = about.value ?? {};
   const rooms = branches.flatMap((branch) => roomsOf(book, branch));
   // A group's tree names its other currencies.
   const totals = useLoad(
@@ -305,7 +293,8 @@ export function Account({ book }: { book: Book }) {
               <>
                 <Badge tone="bad" text="frozen" /> with {accountLink(frozenBy)}
               </>
-            )}
+            )}{" "}
+            {tagLinks(tags)}
           </>
         }
       >
@@ -384,7 +373,14 @@ export function NameTable({ accounts }: { accounts: readonly Named[] }) {
     <Table
       rows={accounts}
       columns={[
-        ["Account", ({ name = "" }) => accountLink(name)],
+        [
+          "Account",
+          ({ name = "", frozen, frozenBelow }) => (
+            <>
+              {accountLink(name)} {(frozen || frozenBelow) && <Badge tone="bad" text="frozen" />}
+            </>
+          ),
+        ],
         ["Title", ({ title }) => <bdi>{title}</bdi>, "wide"],
         ["Tags", ({ tags }) => tagLinks(tags), "wide"],
         [

@@ -5,7 +5,10 @@ import { sum, unitsOf } from "../amounts.ts";
 import type { Period, Query, Report } from "../api.ts";
 import { type Book, typeTitles } from "../book.ts";
 import { dayText, periodText, spanText } from "../days.ts";
+import { dimensionQuery, dividingTag, filterTexts, hasDimensions } from "../dimensions.ts";
 import { Card, Download, Heading } from "../parts/basics.tsx";
+import { Filters } from "../parts/filters.tsx";
+import { ReportList } from "../parts/report-list.tsx";
 import { submitted } from "../parts/toolbar.tsx";
 import { type FootRow, type Measure, type Sheet, Tree } from "../parts/tree.tsx";
 import { changed, excludedTags, go, here } from "../place.ts";
@@ -20,7 +23,7 @@ function SheetPage(props: {
   actions?: Children;
   children?: Children;
 }) {
-  const { book, kind, query } = props.sheet;
+  const { book, kind, query, isList } = props.sheet;
   const dates = query as Period;
   const day = dates.through ? `At the end of ${dayText(dates.through)}` : "Latest balances";
   const without = query["excludeTag"] && `Without ${here().fields["without"]}`;
@@ -31,6 +34,7 @@ function SheetPage(props: {
         about={[
           kind !== "balance-sheet" && "from" in dates ? periodText(dates) : day,
           book.currency,
+          ...(isList ? [...filterTexts(), dividingTag() && `By ${dividingTag()}`] : []),
           without,
         ]
           .filter(Boolean)
@@ -43,14 +47,31 @@ function SheetPage(props: {
         <Download
           name={`${book.name}-${kind}-${book.currency}`}
           path={book.path("reports", kind)}
-          query={{ ...query, currency: book.currency }}
+          query={{ ...query, currency: book.currency, hideZeros: isList }}
         />
       </Heading>
       {props.children}
-      <Card>
-        <Tree sheet={props.sheet} />
-      </Card>
+      {isList ? (
+        <ReportList sheet={props.sheet} />
+      ) : (
+        <Card>
+          <Tree sheet={props.sheet} />
+        </Card>
+      )}
     </>
+  );
+}
+
+/** One of the three reports, with the choices of the URL. @param children - Further choices. */
+function ReportPage({ sheet, children, ...page }: Parameters<typeof SheetPage>[0]) {
+  const { depth } = here().fields;
+  const query = { ...sheet.query, ...dimensionQuery(), depth };
+  const isList = hasDimensions() || depth !== undefined;
+  return (
+    <SheetPage {...page} sheet={{ ...sheet, query, isList }}>
+      <Layout>{children}</Layout>
+      <Filters book={sheet.book} />
+    </SheetPage>
   );
 }
 
@@ -153,18 +174,17 @@ function earningsAndTotal(report: Report): FootRow[] {
 export function BalanceSheet({ book }: { book: Book }) {
   const { query, measuresOf } = balancesOf(book);
   return (
-    <SheetPage
+    <ReportPage
       title="Balance sheet"
       sheet={{
         book,
         kind: "balance-sheet",
-        query: columnQuery(book) ?? query,
+        // The movement of a pattern needs the period's first day.
+        query: columnQuery(book) ?? (here().fields["match"] ? book.period() : query),
         measuresOf,
         footOf: earningsAndTotal,
       }}
-    >
-      <Layout />
-    </SheetPage>
+    />
   );
 }
 
@@ -199,16 +219,14 @@ export function Income({ book }: { book: Book }) {
     ],
   };
   return (
-    <SheetPage title="Income statement" sheet={sheet}>
-      <Layout>
-        <form onSubmit={submitted((fields) => go(changed(fields)))}>
-          <label>
-            Leave out entries tagged{" "}
-            <input name="without" defaultValue={without} placeholder="name=value" />
-          </label>
-        </form>
-      </Layout>
-    </SheetPage>
+    <ReportPage title="Income statement" sheet={sheet}>
+      <form onSubmit={submitted((fields) => go(changed(fields)))}>
+        <label>
+          Leave out entries tagged{" "}
+          <input name="without" defaultValue={without} placeholder="name=value" />
+        </label>
+      </form>
+    </ReportPage>
   );
 }
 
@@ -236,9 +254,7 @@ export function TrialBalance({ book }: { book: Book }) {
             ],
           ],
   };
-  return (
-    <SheetPage title="Trial balance" sheet={sheet} actions={<GeneralLedger book={book} />}>
-      <Layout />
-    </SheetPage>
-  );
+  // The general ledger knows no such filters, and would not add up to these figures.
+  const actions = filterTexts().length === 0 && <GeneralLedger book={book} />;
+  return <ReportPage title="Trial balance" sheet={sheet} actions={actions} />;
 }

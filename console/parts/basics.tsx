@@ -1,7 +1,9 @@
 /** The frames of every page, with its loading, empty and failed states. */
 import type { ComponentChildren as Children } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { downloadCsv, Problem, type Query, type Tags } from "../api.ts";
+import { unitsOf } from "../amounts.ts";
+import { downloadCsv, type Money, Problem, type Query, type Tags } from "../api.ts";
+import type { Book } from "../book.ts";
 import type { Load } from "../load.ts";
 import { link } from "../place.ts";
 import { silence } from "../watch.ts";
@@ -108,6 +110,29 @@ export function Stat(props: {
         )}
       </strong>
     </Tag>
+  );
+}
+
+const summaryTitles = [
+  ["opening", "Opening balance"],
+  ["debits", "Debits"],
+  ["credits", "Credits"],
+  ["closing", "Closing balance"],
+] as const;
+
+export function Summary(props: {
+  book: Book;
+  figures: Record<(typeof summaryTitles)[number][0], Money>;
+}) {
+  return (
+    <dl class="summary">
+      {summaryTitles.map(([part, title]) => (
+        <div key={part}>
+          <dt>{title}</dt>
+          <dd>{props.book.figure(unitsOf(props.figures[part]))}</dd>
+        </div>
+      ))}
+    </dl>
   );
 }
 

@@ -14,9 +14,10 @@ import {
   withMoreRows,
 } from "../branch.ts";
 import { momentText } from "../days.ts";
+import { dimensionFields } from "../dimensions.ts";
 import { useLoad } from "../load.ts";
 import { changed, here, link, period } from "../place.ts";
-import { Empty, Failure, Loaded, Pending } from "./basics.tsx";
+import { Empty, Failure, Pending } from "./basics.tsx";
 import { Scroller } from "./table.tsx";
 
 /** A column of figures. */
@@ -37,21 +38,24 @@ export type FootRow = [
 ];
 
 export interface Sheet extends Subject {
+  /** Its query has the URL's filters, division and depth: see report-list.tsx. */
+  isList?: boolean;
   measuresOf(report: Report): Measure[];
   footOf?(report: Report): FootRow[];
 }
 
 /** A sheet whose first report has come. */
-type Shown = Subject & { measures: readonly Measure[] };
+export type Shown = Sheet & { measures: readonly Measure[] };
 
 /** From so many columns on, a table is set tighter, and zeros are dashes. */
 const denseColumns = 5;
 
-function cells({ book, query, measures }: Shown, cell: FootRow[1]) {
+export function cells({ book, query, isList, measures }: Shown, cell: FootRow[1]) {
   const { page, fields } = here();
   const scope = {
     at: query["knownAt"],
     all: (fields["without"] && !query["excludeTag"]) || undefined,
+    ...(isList && dimensionFields()),
     // An account may be shown in its own currency, which the URL does not name.
     ...(page === "account" && { currency: book.currency }),
   };
@@ -71,7 +75,7 @@ function cells({ book, query, measures }: Shown, cell: FootRow[1]) {
   });
 }
 
-const sums = (sheet: Shown, rows: readonly Total[], filter: Query) =>
+export const sums = (sheet: Shown, rows: readonly Total[], filter: Query) =>
   cells(sheet, ({ of }) => [sum(rows.map(of)), filter]);
 
 const noteRow = ({ measures }: Shown, content: Children) => (
@@ -201,6 +205,40 @@ function Section({ sheet, branch, total }: { sheet: Shown; branch: Branch; total
   );
 }
 
+export function Grid(props: {
+  sheet: Shown;
+  corner: Children;
+  foot?: FootRow[] | undefined;
+  children: Children;
+}) {
+  const { sheet, corner, foot, children } = props;
+  return (
+    <Scroller>
+      <table class={sheet.measures.length >= denseColumns ? "tree dense" : "tree"}>
+        <thead>
+          <tr>
+            <th scope="col">{corner}</th>
+            {sheet.measures.map(({ title, classes = "" }, index) => (
+              <th key={index} scope="col" class={`number ${classes}`}>
+                {title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        {children}
+        <tfoot>
+          {foot?.map(([title, cell]) => (
+            <tr key={title}>
+              <th scope="row">{title}</th>
+              {cells(sheet, cell)}
+            </tr>
+          ))}
+        </tfoot>
+      </table>
+    </Scroller>
+  );
+}
+
 function tableOf(given: Sheet, branch: Branch) {
   const { report } = branch;
   if (report.rows.length === 0 && !given.withIdle)
@@ -211,31 +249,11 @@ function tableOf(given: Sheet, branch: Branch) {
     );
   const sheet = { ...pinnedTo(given, report), measures: given.measuresOf(report) };
   return (
-    <Scroller>
-      <table class={sheet.measures.length >= denseColumns ? "tree dense" : "tree"}>
-        <thead>
-          <tr>
-            <th scope="col">Account</th>
-            {sheet.measures.map(({ title, classes = "" }, index) => (
-              <th key={index} scope="col" class={`number ${classes}`}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        {report.totals.map((total) => (
-          <Section key={total.type} sheet={sheet} branch={branch} total={total} />
-        ))}
-        <tfoot>
-          {given.footOf?.(report).map(([title, cell]) => (
-            <tr key={title}>
-              <th scope="row">{title}</th>
-              {cells(sheet, cell)}
-            </tr>
-          ))}
-        </tfoot>
-      </table>
-    </Scroller>
+    <Grid sheet={sheet} corner="Account" foot={given.footOf?.(report)}>
+      {report.totals.map((total) => (
+        <Section key={total.type} sheet={sheet} branch={branch} total={total} />
+      ))}
+    </Grid>
   );
 }
 
@@ -257,21 +275,35 @@ export function OtherCurrencies({
   );
 }
 
+export const Computing = () => (
+  <div class="loading" aria-busy="true">
+    <Pending />
+    <Pending />
+    <p class="muted late">The ledger is computing the report. Leaving this page stops it.</p>
+  </div>
+);
+
+export function ReportNote({ report, children }: { report: Report; children: Children }) {
+  const { currency, knownAt, excludedEntries } = report;
+  return (
+    <p class="note" role="status">
+      In {currency}, as known at {momentText(knownAt)}.{" "}
+      {excludedEntries !== undefined && `Entries left out by tag: ${excludedEntries}. `}
+      {children}
+    </p>
+  );
+}
+
 export function Tree({ sheet, under = "" }: { sheet: Sheet; under?: string }) {
   const { load, branch, more } = useBranch(sheet, under);
   // The cluster's health redraws the page every few seconds, and a report may have thousands of rows.
   const table = useMemo(() => branch && tableOf(sheet, branch), [branch]);
-  if (!branch) return <Loaded load={load}>{() => null}</Loaded>;
-  const { currency, knownAt, excludedEntries } = branch.report;
+  if (!branch) return "error" in load ? <Failure {...load} /> : <Computing />;
   return (
     <>
       <OtherCurrencies report={branch.report} />
       {table}
-      <p class="note" role="status">
-        In {currency}, as known at {momentText(knownAt)}.{" "}
-        {excludedEntries !== undefined && `Entries left out by tag: ${excludedEntries}. `}
-        {more}
-      </p>
+      <ReportNote report={branch.report}>{more}</ReportNote>
     </>
   );
 }

@@ -155,6 +155,7 @@ const pages = Object.entries({
   "balance-sheet": /Assets ([\d,.]+) .*Liabilities, equity and earnings \1/,
   income: /payroll [\d,]+\.00/,
   "income?columns=month&previousYear=true": /Total Year before Income.*Net income/,
+  "trial-balance?match=liabilities:shops:*&byAccountTag=shop": /Movement.*Totals by shop.*coffee/,
   "trial-balance": /Total ([\d,.]+) \1/,
   "postings?types=equity&account=equity": /Total 60,000.00/,
   "search?q=coffee": /Entries with shop=coffee.*liabilities:shops:coffee.*mention “coffee”/,
@@ -179,6 +180,11 @@ test.each(
     if (place === "api") {
       await page.getByText("Post an entry").click();
       await page.getByText("Only checks the entry.").waitFor();
+      await page.locator("summary", { hasText: /^ChartPart/ }).click();
+      await page
+        .getByRole("row", { name: /^zone .*A new book requires it/ })
+        .first()
+        .waitFor();
     }
     await expectAccessible();
   }
@@ -405,6 +411,125 @@ test("the entries behind a figure leave out a reversal with its original", async
   await open("trial-balance?book=reopened&without=kind=end");
   await expectBehind((await figureLinks("tfoot"))[0]![0], "15.00");
   expect(await follow("Income statement")).toContain("Without kind=end");
+});
+
+/** Loan 3 has an empty product, and loan 4 has none. The refund takes its project from the entry that it reverses. */
+async function fillLender(book: string): Promise<Books> {
+  const books = await openBooks(client, { book });
+  await books.define({
+    ...chart,
+    accounts: {
+      ...chart.accounts,
+      "loans:*:principal": { type: "asset" },
+      "loans:*:interest": { type: "income" },
+    },
+  });
+  for (const [at, product] of ["car", "home", "", undefined].entries()) {
+    const [loan, size] = [`loans:${at + 1}`, at + 1];
+    if (product !== undefined) await books.update(loan, { tags: { product } });
+    const lent = lines(`${loan}:principal`, "bank", `${size}000 USD`);
+    await books.post(`lent-${size}`, { date: "2024-02-01", lines: lent });
+    await books.post(`paid-${size}`, {
+      date: "2024-03-01",
+      tags: size < 3 ? { project: "web" } : {},
+      lines: [
+        ...lines("bank", `${loan}:principal`, `${size}00 USD`),
+        ...lines("bank", `${loan}:interest`, `${size}0 USD`),
+      ],
+    });
+  }
+  const refund = lines("loans:1:interest", "bank", "3 USD");
+  await books.post("refund", { date: "2024-03-02", reverses: "paid-1", lines: refund });
+  return books;
+}
+
+const march = "from=2024-03-01&through=2024-03-31";
+
+test("the form finds what a product earned in a month, and how its principal moved", async () => {
+  await fillLender("lender");
+  const show = async () => {
+    await press("Show");
+    return shown();
+  };
+  await open(`income?book=lender&${march}`);
+  await page.getByLabel("Divide by").selectOption({ label: "product (account tag)" });
+  expect(await show()).toMatch(
+    /Net income 97.00 Empty product 30.00 car 7.00 home 20.00 No product 40.00 .* loans:1:interest car 7.00/,
+  );
+  await page.getByLabel("Levels").fill("1");
+  await page.getByLabel("Divide by").selectOption({ label: "Another entry tag…" });
+  await page.getByLabel("Name of the tag").fill("project");
+  await show();
+  expect(await follow("By month")).toContain("loans web 27.00 27.00 loans No project 70.00 70.00");
+  expect(await download()).toMatch(/^.*\nloans,.*,web,27.00\s+loans,.*,,70.00\s+,total income/);
+
+  await follow("Trial balance");
+  await look(390, "light");
+  onTestFinished(() => look(1280, "light"));
+  await press("Filter or divide");
+  await page.getByLabel("Only accounts", { exact: true }).fill("loans:*:principal");
+  await page.getByLabel("Only accounts tagged").fill("product=car");
+  const moved = "Opening balance 1,000.00 Debits 0.00 Credits 100.00 Closing balance 900.00";
+  expect(await show()).toContain(moved);
+  expect(await shown()).not.toContain("general ledger");
+  await look(1280, "light");
+  expect(await download()).toMatch(/\nloans:1:principal,asset,1000.00,0.00,100.00,900.00,.*\s+,/);
+  expect(await open(page.url().replace(/.*#\/trial-balance/, "balance-sheet"))).toContain(moved);
+  await page.getByLabel("Only entries tagged").fill("project");
+  expect(await show()).toContain("must be NAME=VALUE");
+  expect(await follow("Clear")).toContain("bank");
+});
+
+test("the entries behind a filtered figure obey its filters, with the tags of its moment", async () => {
+  const books = await fillLender("retagged");
+  const figures = new Map<string, string>();
+  for (const [report, within] of [
+    ["income?byAccountTag=product", "tbody:last-of-type"],
+    ["income?byTag=project&depth=1", "tbody:last-of-type"],
+    ["balance-sheet?match=loans:*:principal&tag=project=web&accountTag=product=car", "tbody"],
+    ["balance-sheet?match=loans:*:principal&depth=1", ".section"],
+  ] as const) {
+    await open(`${report}&book=retagged&${march}`);
+    for (const [place, figure] of await figureLinks(within)) figures.set(place, figure);
+  }
+  expect([...figures.values()]).toEqual(
+    expect.arrayContaining(["7.00", "30.00", "40.00", "27.00", "70.00", "−100.00", "9,000.00"]),
+  );
+  await books.update("loans:4", { tags: { product: "car" } });
+  for (const [place, figure] of figures) await expectBehind(place, figure);
+});
+
+test("a long report says that it is loading, and leaving the page cancels it", async () => {
+  await page.route("**/reports/**", () => {}, { times: 1 });
+  await page.goto(`${url}/#/income?byTag=shop`);
+  await page.getByText("computing the report").waitFor();
+  const cancelled = page.waitForEvent("requestfailed", (sent) => sent.url().includes("byTag=shop"));
+  await Promise.all([cancelled, follow("Entries")]);
+  await page.unrouteAll();
+});
+
+test("the totals of values cover the rows that a long report has not shown yet", async () => {
+  const books = await openBooks(client, { book: "many" });
+  await books.define(chart);
+  await books.update("wallets:w99", { tags: { tier: "gold" } });
+  const paid = (at: number) => ({ lines: lines("bank", `wallets:w${at}`, "1.00 USD") });
+  await Promise.all(Array.from({ length: 510 }, (_, at) => books.post(`k${at}`, paid(at))));
+  const text = await open("balance-sheet?book=many&byAccountTag=tier");
+  expect(text).toMatch(/Liabilities 510.00 gold 1.00 No tier 509.00 .* 11 more rows/);
+  expect(text).not.toContain("wallets:w99 ");
+  await press("Show more");
+  expect(await shown()).toContain("wallets:w99 gold 1.00");
+});
+
+test("a group shows its title, tags and freeze, and hands its tags down", async () => {
+  await odd.define({ accounts: { "loans:*:principal": { type: "asset" } } });
+  await odd.update("loans:7", { title: "Car loan", tags: { product: "car" }, frozen: true });
+  expect(await open("names?book=odd&under=loans")).toContain("7 Frozen Car loan product=car Group");
+  expect(await follow("loans:7")).toMatch(/Car loan · Group in loans .* Frozen product=car/);
+  expect(await open("account?book=odd&name=loans:7:principal")).toContain(
+    "Frozen with loans:7 product=car",
+  );
+  expect(await open("accounts?book=odd")).toContain("7 Car loan");
 });
 
 test("a group has a statement, and shows what was posted to its own name", async () => {
