@@ -1,6 +1,7 @@
 /**
  * The filters of a report and the tag that divides it. The URL has them under the names of the HTTP API, but a list of
- * tags is one field, as the user typed it. A link from a figure adds `value`: "=car" for a value, or "none" for the rest.
+ * tags is one field, as the user typed it. A link from a figure adds `value`: "=car" for a value, or "none" for
+ * the rest.
  *
  * Invariant: they belong to one page and the links of its figures, so no other page can seem to obey them.
  */

@@ -1,6 +1,6 @@
 /**
- * The entries behind one figure of a report. The API selects by name and date; the currency, the types, the side and the
- * report's filters are applied here, in a bounded number of requests for each page.
+ * The entries behind one figure of a report. The API selects by name and date; the currency, the types, the side and
+ * the report's filters are applied here, in a bounded number of requests for each page.
  *
  * Invariant: the shares on all pages add up to the figure. The first of the `types` gives a balance its sign.
  */

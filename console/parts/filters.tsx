@@ -1,6 +1,6 @@
 /**
- * The form that narrows and divides a report. It offers what the book has, and only goes to a URL. A phone folds it behind
- * a button, or it would push the figures off the screen.
+ * The form that narrows and divides a report. It offers what the book has, and only goes to a URL. A phone folds it
+ * behind a button, or it would push the figures off the screen.
  */
 import { useState } from "preact/hooks";
 import type { NamedAccount, Page, Tags } from "../api.ts";
