@@ -306,6 +306,50 @@ test.each(["boots", "keeps running"])(
   },
 );
 
+// With the names "real" and "drill" swapped, this schedule loses writes. No process can see which way round it is, so a
+// rule that stops the stray there also stops this quorum.
+test.each(["boots", "keeps running"])(
+  "a replica that was away serves with a real peer, although a stray that %s objects to that peer alone",
+  (how) => {
+    const [cluster, original, informed, ignorant] = served();
+    ignorant.stop();
+    const drill = drillOf(cluster, ignorant);
+    for (let round = 0; round < 4; round += 1) work(cluster, 3);
+    const { op } = cluster.lastReply!;
+    for (const node of [informed, original]) node.stop();
+    cluster.cutBetween(original.index, ignorant.index);
+    const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
+    for (const node of [informed, ignorant]) connect(cluster, node);
+    wait(cluster, 10);
+    expect(informed.replica.watch.isStranger(stray.index)).toBe(true);
+    expect(stray.replica.watch.isStranger(informed.index)).toBe(true);
+    // The harness would follow the stray's view.
+    const primary = [informed, ignorant].find(({ replica }) => replica.isNormalPrimary);
+    Object.defineProperty(cluster, "primary", { value: primary });
+    cluster.askTimes(2);
+    expect(cluster.lastReply!.op).toBeGreaterThan(op);
+  },
+);
+
+// A stricter test of starts would make this stray reject the informed replica, and then ignore its objection.
+test("a stray that admits the informed replica is refused, although that is cut off from the one that was away", () => {
+  const [cluster, informed, original, ignorant] = served();
+  ignorant.stop();
+  const drill = drillOf(cluster, ignorant);
+  for (let round = 0; round < 2; round += 1) {
+    informed.restart();
+    work(cluster, 1);
+    work(cluster, 1);
+  }
+  original.stop();
+  cluster.cutBetween(informed.index, ignorant.index);
+  const stray = connect(cluster, strayOf(drill, cluster, original.index));
+  const votes = votesOf(cluster, stray);
+  connect(cluster, ignorant);
+  expectRefused(cluster, stray, Refusal.oldCopy);
+  expect(votes).toEqual([]);
+});
+
 test("a stray that reaches one of five replicas does not refuse it", () => {
   const [cluster, primary, original, reached] = served(5);
   const drill = drillOf(cluster);
