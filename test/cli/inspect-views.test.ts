@@ -51,12 +51,12 @@ test("a checkpoint that this release cannot read is not called damaged", () => {
   expect(resultOf(3)).toBe("1 place is damaged");
 });
 
-test("a file without a checkpoint says that its ids and balances were not checked", () => {
+test("a file without a checkpoint says that it has no ids or balances to check", () => {
   const report = { checkpointOp: 0, blocksRead: 0, blocksInUse: 0, damaged: [], problems: [] };
   const shown = (storageRoot: Uint32Array): string =>
     integrityView({ ...superblock, storageRoot }, null, report, [], []).text;
-  expect(shown(new Uint32Array(128))).toMatch(/^balances +not checked, nor are ids/m);
-  expect(shown(new Uint32Array(128).fill(1))).not.toContain("not checked");
+  expect(shown(new Uint32Array(128))).toMatch(/^balances +none are stored yet, nor are ids/m);
+  expect(shown(new Uint32Array(128).fill(1))).not.toContain("none are stored");
 });
 
 test("a history is shown only if the cluster was restored", () => {

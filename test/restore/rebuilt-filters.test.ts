@@ -91,7 +91,7 @@ test("inspect fails such a file in all four indexes, and --quick says what it ha
   expect(status).toBe(1);
   expect(await integrity("--quick", next)).toMatchObject({
     status: 0,
-    stdout: expect.stringMatching(/^ids +not checked/m),
+    stdout: expect.stringMatching(/^ids +not checked.*^result +all that was checked is intact$/ms),
   });
   expect(await pacioliHere(["inspect", "wal", "--quick", next])).toMatchObject({
     status: 1,

@@ -435,7 +435,10 @@ export function integrityView(
     ...stateFacts(superblock),
     ...startFacts(startError, doubt),
     ...aloneFacts(superblock, startError, damaged),
-    ["result", intact ? intactText(missing.length) : unread ? unreadText : damagedPlaces(places)],
+    [
+      "result",
+      intact ? intactText(missing.length, report) : unread ? unreadText : damagedPlaces(places),
+    ],
   ]);
   return {
     json: {
@@ -458,7 +461,7 @@ export function integrityView(
 
 const journalOnlyFact: [string, string] = [
   "balances",
-  "not checked, nor are ids; no checkpoint holds any yet",
+  "none are stored yet, nor are ids; a start computes them from the journal",
 ];
 
 function derivedFacts({ ids, balances, totals }: DerivedReport): [string, string][] {
@@ -526,7 +529,8 @@ function aloneFacts(
 
 const unreadText = "nothing is known to be damaged, but the checkpoint cannot be checked";
 
-function intactText(missing: number): string {
+function intactText(missing: number, report: DerivedReport | null): string {
+  if (report?.ids === null || report?.balances === null) return "all that was checked is intact";
   if (missing === 0) return "everything is intact";
   return `nothing is damaged; ${missing === 1 ? "1 block is" : `${formatCount(missing)} blocks are`} not fetched yet`;
 }
