@@ -394,15 +394,13 @@ const ofPowers: Record<string, (units: bigint, books: Books) => Promise<unknown>
 
 /** By the words around a limit in the guides. Null for the length of a page, which refuses nothing. */
 const ofGuide: Record<string, Check | null> = {
-  "up to # books": ledgerBooks,
   "up to # digits": check("malformed", (count) =>
     add(`${"9".repeat(count)}.${"9".repeat(count)} JPY`),
   ),
   "takes up to # entries": manyEntries,
   "books up to # entries": listEntries,
-  "more than # entries": listEntries,
   "may have # accounts": branchAccounts,
-  "more than # accounts": limitedAccounts,
+  "at most # accounts": limitedAccounts,
   "up to # items": check("malformed", (limit, books) => books.entries().page({ limit })),
   "may have # bytes": check("too_large", (bytes, books) =>
     books.findEntries({ text: text(bytes) }).page(),
