@@ -109,14 +109,17 @@ export class BlockSearch {
     }
   }
 
-  /** After a `find` that ended in memory: moves to the neighbouring entry, if `find` would return that one now. */
-  step(sought: Uint32Array): boolean {
+  /**
+   * After a `find` that ended in memory, at an entry with the key of `sought`: moves to the neighbouring entry, if `find`
+   * would return that one now. `target` is the row of `sought`.
+   */
+  step(sought: Uint32Array, target: number): boolean {
     const direction = this.ascending ? 1 : -1;
     const next = this.low + direction;
     if (next < Math.max(1, this.viewFirst) || next >= this.viewEnd || !this.hasView()) return false;
     const { words, at } = this;
     const { entryWords } = this.run!;
-    if (compareTo(words, at, sought, entryWords) !== -direction) return false;
+    if ((target - u64ReadNumber(words, at)) * direction <= 0) return false;
     if (compareTo(words, at + direction * entryWords, sought, entryWords) === -direction)
       return false;
     this.low = next;
