@@ -34,7 +34,7 @@ jobs:
           .ci/download nightly
           sudo env "PATH=$PATH" node scripts/download.mjs test-hosts
       - if: matrix.stage == 'systems'
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 g++-mingw-w64-x86-64-posix qemu-user musl debian-archive-keyring
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user musl debian-archive-keyring
       - if: matrix.stage == 'model'
         run: node scripts/download.mjs spin
       # Some tests mount file systems, and a skipped test fails the run.

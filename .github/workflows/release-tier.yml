@@ -50,7 +50,7 @@ jobs:
           .ci/download release
           sudo env "PATH=$PATH" node scripts/download.mjs test-hosts
       - if: matrix.stage == 'systems' || matrix.stage == 'wine-clone'
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 g++-mingw-w64-x86-64-posix qemu-user musl debian-archive-keyring
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user musl debian-archive-keyring
       - if: matrix.stage == 'model'
         run: node scripts/download.mjs spin
       - if: matrix.stage == 'power-cuts'

@@ -8,7 +8,7 @@
 #define UNUSED(name) SAME(name, abort)
 
 CHECKED(memcpy) CHECKED(memmove) CHECKED(memset) CHECKED(strcat) CHECKED(strcpy)
-CHECKED(poll) CHECKED(pread) CHECKED(read) CHECKED(realpath)
+CHECKED(explicit_bzero) CHECKED(poll) CHECKED(pread) CHECKED(read) CHECKED(realpath)
 SAME(__open_2, open) SAME(__register_atfork, pthread_atfork) SAME(__strdup, strdup)
 SAME(__strftime_l, strftime_l) SAME(__pthread_key_create, pthread_key_create) SAME(fcntl64, fcntl)
 UNUSED(getcontext) UNUSED(makecontext) UNUSED(setcontext) UNUSED(__syslog_chk) UNUSED(__isnan)

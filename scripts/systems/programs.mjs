@@ -1,8 +1,19 @@
 // Runs and installs the programs that stand in for other systems.
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
+import { unpack } from "../debian-packages.mjs";
 
 /** Runs a program to its end, and shows only its errors. */
 export function run(program, args, env = process.env) {
@@ -16,13 +27,65 @@ export function run(program, args, env = process.env) {
   if (status !== 0) throw new Error(`'${program} ${args.join(" ")}' failed; see above.`);
 }
 
-/** Does nothing if the folder has its packages already. */
-export function fromCondaForge(folder, ...words) {
+/** Lets `fill` make the folder anew, unless it has these packages already. */
+function install(folder, packages, fill) {
   const done = join(folder, "installed");
-  if (existsSync(done)) return;
+  if (existsSync(done) && readFileSync(done, "utf8") === packages.join(" ")) return;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(dirname(folder), { recursive: true });
+  fill();
+  writeFileSync(done, packages.join(" "));
+}
+
+export function fromCondaForge(folder, ...words) {
   const from = ["--override-channels", "--channel=conda-forge"];
-  run("micromamba", ["create", "--yes", "--quiet", `--prefix=${folder}`, ...from, ...words]);
-  writeFileSync(done, "");
+  install(folder, words, () =>
+    run("micromamba", ["create", "--yes", "--quiet", `--prefix=${folder}`, ...from, ...words]),
+  );
+}
+
+/** Unpacks one package of npm, for whichever system it is. None of its scripts run. */
+export function fromNpm(folder, name) {
+  install(folder, [name], () => {
+    mkdirSync(folder);
+    run("npm", ["pack", "--loglevel=error", `--pack-destination=${folder}`, name]);
+    const tarball = join(folder, readdirSync(folder)[0]);
+    run("tar", ["-xzf", tarball, "-C", folder, "--strip-components=1", "--no-same-owner"]);
+    rmSync(tarball);
+  });
+}
+
+/** The one that $PACIOLI_DEBIAN_MIRROR names, or else this machine's own. */
+function mirror() {
+  const args = ["indextargets", "--no-release-info", "--format", "$(REPO_URI)"];
+  const found =
+    process.env["PACIOLI_DEBIAN_MIRROR"] ||
+    /^\S+\/debian\/$/m.exec(execFileSync("apt-get", args, { encoding: "utf8" }))?.[0];
+  if (!found) throw new Error("apt knows no mirror of Debian; set PACIOLI_DEBIAN_MIRROR to one.");
+  return found;
+}
+
+/** Unpacks packages of Debian 13 with all that they depend on, even the C library. Needs Debian's archive keyring. */
+export function fromDebian13(folder, architecture, ...packages) {
+  install(folder, packages, () => {
+    const sources = `${folder}.list`;
+    const keys = "/usr/share/keyrings/debian-archive-keyring.gpg";
+    writeFileSync(
+      sources,
+      `deb [arch=${architecture} signed-by=${keys}] ${mirror()} trixie main\n`,
+    );
+    const options = [
+      `APT::Architecture=${architecture}`,
+      `Dir::Etc::sourcelist=${sources}`,
+      "Dir::Etc::sourceparts=/dev/null",
+      // With nothing installed, apt lists every dependency.
+      "Dir::State::status=/dev/null",
+    ].flatMap((setting) => ["-o", setting]);
+    const plan = ["install", "--simulate", "--no-install-recommends", ...packages];
+    if (!unpack(folder, (ask) => ask(...plan).match(/(?<=^Inst )\S+/gm) ?? [], ".", options))
+      throw new Error(`${packages.join(", ")} of Debian 13 could not be downloaded; see above.`);
+    symlinkSync("usr/lib", join(folder, "lib"));
+  });
 }
 
 const running = new Set();
