@@ -34,6 +34,7 @@ const pinned: readonly (readonly [level: number, digest: string])[] = [
   [6, "4b1779edbdd547292f4ec649fa372c87"],
   [7, "e208bd5a783d9055eeddddc6abfe4ef0"],
   [8, "7f6499e173f92678f8a6792fe51bc851"],
+  [9, "c43900e593134b5aaabded1e8c445b28"],
 ];
 /** Of the requests that only level 4 knows. */
 const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";
