@@ -415,6 +415,45 @@ test("a wrong reversal of long before the period is found too", async () => {
   ]);
 });
 
+test.each<[string, NewEntry]>([
+  ["by amount", {}],
+  ["by the row's reference", { tags: { reference: "88213" } }],
+])("a wrong reversal that fits %s is found, however old the named payment is", async (_, more) => {
+  await pay("old", "01-15", 85, { date: "2021-01-15", memo: "Instalment 88213" });
+  await pay("other", "02-15", 85);
+  await giveBack("other", more);
+  const text = `${usual}2024-03-12,-85,88213`;
+  expect((await reconciled(text)).found).toEqual(["reference_differs 4 back-r"]);
+  await giveBack("old", more);
+  await books.post("mended", { date: "2024-03-12", reverses: "back-r", ...more });
+  expect((await reconciled(text)).found).toEqual([]);
+});
+
+test.each(["DD-4102", "RET-1,Returned DD-4102", "B-77,Returned DD-4102"])(
+  "the row %s confirms no reversal of DD-4101, although the books lack its debit",
+  async (texts) => {
+    await pay("DD-4101", "02-02", 85, { tags: { batch: "B-77" } });
+    await giveBack("DD-4101");
+    const text = `${usual}2024-03-12,-85,${texts}`;
+    expect((await reconciled(text)).found).toEqual(["reference_differs 4 back-1"]);
+    expect((await reconciled(text.replace("4102", "4101"))).found).toEqual([]);
+  },
+);
+
+test("a return's own number may be of its debit's series, if the reversal has it", async () => {
+  await pay("TX-1001", "02-02", 85);
+  await giveBack("TX-1001", { tags: { reference: "TX-1950" } });
+  expect((await reconciled(`${usual}2024-03-12,-85,TX-1950`)).found).toEqual([]);
+});
+
+test("the orders that a payout names contradict no refund in it", async () => {
+  const tags = { payout: "po_2" };
+  await pay("order-410", "02-02", 85);
+  await giveBack("order-410", { tags });
+  await pay("order-420", "03-12", 20, { tags });
+  expect((await reconciled(`${usual}2024-03-13,-65,po_2,Order 420`)).found).toEqual([]);
+});
+
 test("a partial refund of the wrong order is a finding", async () => {
   await pay("order-41", "02-10", 50);
   await pay("order-42", "02-11", 70);
@@ -429,7 +468,7 @@ test("a number of the bank's own, or of a later payout, contradicts no reversal"
   await giveBack("DD-4101");
   await giveBack("DD-4102", { tags: { payout: "po_2" } });
   await pay("order", "03-12", 100, { tags: { payout: "po_2" } });
-  const text = `${usual}2024-03-12,-85,DD-4177\n2024-03-13,15,po_2`;
+  const text = `${usual}2024-03-12,-85,RET-4177\n2024-03-13,15,po_2`;
   expect((await reconciled(text)).found).toEqual([]);
 });
 

@@ -3,7 +3,10 @@
  * books may say it only with `reverses`. So the original's references can confirm a match, or contradict it.
  *
  * Invariants:
- * - A reference that no other payment has contradicts nothing, because banks give a return a number of its own.
+ * - A row contradicts a reversal if it names another payment of the books, however old. It also does if it has another
+ *   number of the original's series (mentions.ts), because the payment that it names may never have been booked.
+ * - Any other reference contradicts nothing, because banks give a return a number of its own. If that number is of the
+ *   original's series, the reversal must have it too.
  * - Of the other payments, only a tally for each reference of the statement is kept.
  */
 import {
@@ -16,7 +19,7 @@ import {
   type StatementItem,
 } from "./items.ts";
 import { specific } from "./match-references.ts";
-import { hasConflict } from "./mentions.ts";
+import { hasConflict, shortKey } from "./mentions.ts";
 
 /** The payments in one direction that have one reference, and that could still be reversed. */
 interface Payments {
@@ -32,9 +35,15 @@ export class Originals {
   private readonly byKey = new Map<string, BookItem>();
   private readonly received = new Map<string, Payments>();
   private readonly paid = new Map<string, Payments>();
+  private readonly ofRows: ReadonlySet<string>;
 
   /** @param tallied - The days whose entries are given to `tally`. */
-  constructor(private readonly tallied: Span) {}
+  constructor(
+    private readonly tallied: Span,
+    rows: readonly StatementItem[] = none,
+  ) {
+    this.ofRows = new Set(rows.flatMap(specific));
+  }
 
   /** Keeps those of the candidates that one of the entries reverses. @returns The keys of the originals still unknown. */
   find(entries: readonly BookItem[], candidates = entries): Set<string> {
@@ -50,7 +59,7 @@ export class Originals {
   tally(entry: BookItem): void {
     if (entry.isReversed) return;
     const tallies = isReceived(entry) ? this.received : this.paid;
-    for (const key of new Set(specific(entry))) {
+    for (const key of new Set(specific(entry)).intersection(this.ofRows)) {
       const payments = tallies.get(key) ?? { count: 0, largest: 0n, firstDay: entry.day };
       payments.count += 1;
       if (sizeOf(entry) > payments.largest) payments.largest = sizeOf(entry);
@@ -84,6 +93,13 @@ export class Originals {
 
   private namesAnother(row: StatementItem, reversal: BookItem, ignored: Set<string>): boolean {
     const original = this.originalOf(reversal)!;
+    const mentions = row.mentions.filter((each) => !ignored.has(shortKey(each)));
+    const both = {
+      ...original,
+      references: [...original.references, ...reversal.references],
+      mentions: [...original.mentions, ...reversal.mentions],
+    };
+    if (hasConflict({ rows: [{ ...row, mentions }], entries: [both] })) return true;
     const tallies = isReceived(reversal) ? this.paid : this.received;
     const [keys, ofOriginal] = [specific(row), specific(original)];
     // The fewer payments have a reference, the more it says: the number of a debit outranks that of its batch.

@@ -147,6 +147,7 @@ function count(usage: Usage, item: BookItem): void {
 
 /**
  * The entries that changed the balance, by day.
+ * @param span - It may begin at `-Infinity`.
  * @param keeps - An entry is linked if it shares a reference with one of the rows.
  */
 export async function readEntries(
@@ -159,9 +160,10 @@ export async function readEntries(
   const { books, name, knownAt } = account;
   const read = itemReader(account, code, rows);
   const items: BookItem[] = [];
-  const filter = { account: name, from: dateOf(span.from), through: dateOf(span.through), knownAt };
+  const from = Number.isFinite(span.from) ? dateOf(span.from) : undefined;
+  const filter = { account: name, from, through: dateOf(span.through), knownAt };
   const usage = new Usage(
-    `${name}, from ${filter.from} through ${filter.through},`,
+    `${name}, from ${from ?? "its first day"} through ${filter.through},`,
     "choose a shorter period, or fewer --days",
   );
   for await (const entry of books.entries(filter)) {

@@ -98,7 +98,7 @@ export interface Reconciliation {
   findings: Finding[];
 }
 
-/** How long a cheque of an earlier period may have been on its way, or a payment before it came back. */
+/** How long a cheque of an earlier period may have been on its way. */
 const outstandingDays = 180;
 
 const daysBefore = ({ from }: Span): Span => ({ from: from - outstandingDays, through: from - 1 });
@@ -174,7 +174,7 @@ const excessAmong = (groups: readonly Group[], counts: (item: Item) => boolean):
 
 /**
  * Reads what the entries reverse, and which other payments the rows could mean.
- * @param span - The days that `all` was read from. Those before it are read here.
+ * @param span - The days that `all` was read from. All before it are read here.
  */
 async function readOriginals(
   account: Account,
@@ -182,15 +182,22 @@ async function readOriginals(
   all: Group,
   span: Span,
 ): Promise<Originals> {
-  const originals = new Originals({ ...span, from: daysBefore(span).from });
   const hasReversals = all.entries.some(({ reverses }) => reverses !== undefined);
-  if (!hasReversals || all.rows.every((row) => specific(row).length === 0)) return originals;
+  if (!hasReversals || all.rows.every((row) => specific(row).length === 0))
+    return new Originals(span);
+  const originals = new Originals({ ...span, from: -Infinity }, all.rows);
   const unknown = originals.find(all.entries);
   originals.find(all.entries, await lookUpEntries(account, code, unknown, all.rows));
-  await readEntries(account, code, daysBefore(span), all.rows, (entry) => {
-    originals.tally(entry);
-    return false;
-  });
+  await readEntries(
+    account,
+    code,
+    { from: -Infinity, through: span.from - 1 },
+    all.rows,
+    (entry) => {
+      originals.tally(entry);
+      return false;
+    },
+  );
   for (const entry of all.entries) if (isWithin(entry, span)) originals.tally(entry);
   return originals;
 }
