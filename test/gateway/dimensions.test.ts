@@ -79,6 +79,17 @@ test.each<[ReportOptions, string, string, string[]]>([
   ).toEqual(lines);
 });
 
+test("CSV tells an empty tag from none", async () => {
+  await books.update("loans:1", { tags: { product: "car", agent: "" } });
+  const { out } = await command("income --by-account-tag=agent --depth=1 --format=csv loans");
+  const rows = parse<Record<string, string>>(out, { columns: true });
+  expect(rows.slice(0, 3)).toMatchObject([
+    { account: "loans", dimension: "", tagged: "true", amount: "8.00" },
+    { account: "loans", dimension: "", tagged: "false", amount: "20.00" },
+    { account: "", dimension: "", tagged: "", amount: "28.00" },
+  ]);
+});
+
 test("balances take the tags of names above", async () => {
   const { api } = await startGateway(port);
   const { body } = await api.get(`${root}/balances?currency=USD&accountTag=product=home`);

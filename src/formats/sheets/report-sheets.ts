@@ -98,7 +98,8 @@ const withEarningsOnce = (line: ReportLine): ReportLine =>
 export function reportSheet(first: ReportSummary, isDivided: boolean): Sheet<ReportPart> {
   const labels = labelsOf(first);
   const about = ["title", "from", "through", "known_at", "other_currencies"];
-  if (isDivided) about.push("dimension");
+  // A tag may have any value, also an empty one, so no text in `dimension` could stand for none.
+  if (isDivided) about.push("dimension", "tagged");
   return {
     columns: ["account", "type", ...movements, "currency", "amount", ...about, ...labels],
     figures: [...movements, "amount", ...labels],
@@ -116,7 +117,7 @@ export function reportSheet(first: ReportSummary, isDivided: boolean): Sheet<Rep
         through,
         knownAt,
         others,
-        ...(isDivided ? [line.dimension ?? ""] : []),
+        ...(isDivided ? [line.dimension ?? "", rows ? String(line.dimension !== null) : ""] : []),
         ...labels.map((_, at) => figureIfAny(line.amounts?.[at])),
       ]);
     },
