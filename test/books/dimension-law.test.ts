@@ -4,6 +4,7 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import type { Books, Report, ReportKind, ReportOptions, Row } from "../../src/books/index.ts";
+import { nameBudgets } from "../../src/books/reads/name-tags.ts";
 import { unitsOf } from "../../src/books/reports/postings.ts";
 import { entryBudgets } from "../../src/books/reports/tagged-entries.ts";
 import { postedBy } from "../reference/books/book.ts";
@@ -168,6 +169,9 @@ test.each(firstInCi(2, [1, 2, 3, 4, 5, 6]))(
       const before = { ...entryBudgets };
       Object.assign(entryBudgets, { pageEntries: 9, followers: 2, kept: 3 });
       onTestFinished(() => void Object.assign(entryBudgets, before));
+      const names = { ...nameBudgets };
+      Object.assign(nameBudgets, { listedBytes: 300, lookedUp: 3 });
+      onTestFinished(() => void Object.assign(nameBudgets, names));
       shrinkWindows(2000);
     }
     while ((rig.model.byName.get("main")?.entries.size ?? 0) < 200) step(rig);

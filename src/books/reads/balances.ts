@@ -66,10 +66,13 @@ export async function balanceSearch(channel: ReadChannel, code: string, filter: 
   const selectAll = async (candidates: Candidate[], moment: bigint) => {
     const read = (query: Query) => channel.read({ ...query, knownAt: moment });
     nameTags ??= inherited && new NameTags({ read }, inherited);
-    await nameTags?.readNames(candidates.map(({ name }) => name));
-    const passes = ({ name }: Candidate): boolean => nameTags?.dimensionOf(name) !== undefined;
+    const names = candidates.map(({ name }) => name);
+    const passes = await nameTags?.knowing(
+      () => names,
+      () => names.map((name) => nameTags!.dimensionOf(name) !== undefined),
+    );
     return Promise.all(
-      candidates.map((one) => (inherited && !passes(one) ? null : select(one, moment))),
+      candidates.map((one, at) => (passes?.[at] === false ? null : select(one, moment))),
     );
   };
   const terms = [code, match, min, max, through, reader.period.knownAt];

@@ -8,7 +8,6 @@ import {
   bookLimits,
   dayMax,
   ItemKind,
-  QueryFlag,
 } from "../../protocol/books/format.ts";
 import { unitsAt } from "../../protocol/books/integers.ts";
 import { accountTotals, type Query, TotalsFlag } from "../../protocol/books/items.ts";
@@ -19,7 +18,6 @@ import { dayOf, momentOf } from "../calendar.ts";
 import { isUnder, malformed, unknownAccount } from "../input.ts";
 import type { Page, ReadChannel } from "../transport/channel.ts";
 import type { Period } from "../types.ts";
-import type { Branch } from "./branches.ts";
 
 const pageAccounts = 4096;
 
@@ -87,14 +85,23 @@ export type Visit<T = void> = (
 ) => T;
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
-export async function forEachAccount(
+export function forEachAccount(
   channel: Pick<ReadChannel, "read">,
-  given: Omit<Query, "kind">,
+  query: Omit<Query, "kind">,
   visit: Visit,
   isEnough?: () => boolean,
 ): Promise<bigint> {
+  return forEachPage(channel, query, (page) => visitPage(page, query.text ?? "", visit), isEnough);
+}
+
+/** The same for whole pages, one after another. */
+export async function forEachPage(
+  channel: Pick<ReadChannel, "read">,
+  given: Omit<Query, "kind">,
+  visit: (page: Page) => Promise<void> | void,
+  isEnough?: () => boolean,
+): Promise<bigint> {
   const query = { limit: pageAccounts, ...given, kind: ItemKind.listTotals };
-  const { text = "" } = query;
   let page = await channel.read(query);
   const moment = momentOfFirst(page, given.knownAt);
   while (page.more) {
@@ -103,26 +110,11 @@ export async function forEachAccount(
     // The next request goes out first, so that the ledger works on it meanwhile.
     [page] = await Promise.all([
       channel.read({ ...query, ...current.next }),
-      Promise.resolve().then(() => visitPage(current, text, visit)),
+      Promise.resolve().then(() => visit(current)),
     ]);
   }
-  if (!isEnough?.()) visitPage(page, text, visit);
+  if (!isEnough?.()) await visit(page);
   return moment;
-}
-
-/** @param snapshot - Gives all reads one moment. */
-export async function forEachIn(
-  snapshot: Pick<ReadChannel, "read">,
-  branches: readonly Branch[],
-  query: Omit<Query, "kind">,
-  visit: Visit,
-  isEnough?: () => boolean,
-): Promise<void> {
-  const read = ({ name, exact }: Branch): Promise<bigint> => {
-    const flags = exact ? QueryFlag.exact : 0;
-    return forEachAccount(snapshot, { ...query, text: name, flags }, visit, isEnough);
-  };
-  await Promise.all(branches.map(read));
 }
 
 /**

@@ -5,10 +5,15 @@
  */
 import type { Dimension } from "../reads/asked-tags.ts";
 
+// Looking first is much faster than a replacement that finds nothing.
 const escaped = (text: string): string =>
-  text.replace(/[\t\n\v]/g, (character) => `\v${character.charCodeAt(0).toString(16)}`);
+  /[\t\n\v]/.test(text)
+    ? text.replace(/[\t\n\v]/g, (character) => `\v${character.charCodeAt(0).toString(16)}`)
+    : text;
 const unescaped = (text: string): string =>
-  text.replace(/\v(.)/g, (_, digit: string) => String.fromCharCode(Number.parseInt(digit, 16)));
+  text.includes("\v")
+    ? text.replace(/\v(.)/g, (_, digit: string) => String.fromCharCode(Number.parseInt(digit, 16)))
+    : text;
 
 /** @param rank - Of the type, below 10. @param dimension - Undefined in a report that is not divided. */
 export function rowKey(account: string, rank: number, dimension: Dimension | undefined): string {

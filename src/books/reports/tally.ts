@@ -22,20 +22,12 @@ import type { Day, Money } from "../../protocol/books/values.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
 import type { Dimension } from "../reads/asked-tags.ts";
 import type { Branch } from "../reads/branches.ts";
-import {
-  addSum,
-  forEachIn,
-  type Sum,
-  signOf,
-  sumAt,
-  type Visit,
-  visitPage,
-  zeroSum,
-} from "../reads/totals.ts";
+import { addSum, type Sum, signOf, sumAt, type Visit, zeroSum } from "../reads/totals.ts";
 import { lookUpAll } from "../transport/channel.ts";
 import type { Earnings, ReportSummary, Row, Total } from "../types.ts";
 import { yearStartOf } from "./fiscal-year.ts";
 import { type Layout, lastDayOf } from "./layout.ts";
+import { NameTypes } from "./name-types.ts";
 import { type Question, reportTypes } from "./question.ts";
 import { partsOfKey, rowKey } from "./row-key.ts";
 import { type Amounts, type KeyedAmounts, RowWindow } from "./row-window.ts";
@@ -81,6 +73,7 @@ export class Tally {
   /** The span of the report's earnings: its period, or the fiscal year of a balance sheet. */
   private earning: Span;
   private excludedEntries = 0;
+  private nameTypes: NameTypes | undefined;
 
   /** @param fromKey - Of the window's first row. */
   constructor(
@@ -188,7 +181,8 @@ export class Tally {
 
   private readSpan(span: Span, branches: readonly Branch[], depth?: number): Promise<void> {
     const query = { ...span.days, currency: this.currency.number, tags: this.scope.sumsTo(depth) };
-    return forEachIn(this.snapshot, branches, query, (name, type, words, at) => {
+    return this.scope.forEachIn(branches, query, (name, type, words, at) => {
+      if (this.question.kind === "income" && !this.types.includes(type)) return;
       const dimension = this.scope.dimensionOf(name);
       if (dimension !== undefined)
         this.add(span, this.keyOf(name, type, dimension), type, sumAt(words, at));
@@ -210,7 +204,7 @@ export class Tally {
     const rank = this.types.indexOf(type);
     if (rank < 0) return undefined;
     const { depth, by } = this.question;
-    const account = depth === undefined ? name : name.split(":", depth).join(":");
+    const account = depth === undefined ? name : firstParts(name, depth);
     return rowKey(account, rank, by && dimension);
   }
 
@@ -236,11 +230,14 @@ export class Tally {
     let count = 0;
     for await (const entries of lists) {
       const dimensions = await tagged.dimensionsOf(entries);
-      for (const [at, entry] of entries.entries()) {
-        const dimension = dimensions[at];
-        if (dimension === undefined || entry.day > this.period.days.through) continue;
-        if (this.addEntry(spans, entry, dimension, sign)) count += 1;
-      }
+      const accounts = () => entries.flatMap(({ posted }) => posted.map(({ account }) => account));
+      await this.scope.knowing(accounts, () => {
+        for (const [at, entry] of entries.entries()) {
+          const dimension = dimensions[at];
+          if (dimension === undefined || entry.day > this.period.days.through) continue;
+          if (this.addEntry(spans, entry, dimension, sign)) count += 1;
+        }
+      });
       await this.window.compact();
     }
     return count;
@@ -249,6 +246,7 @@ export class Tally {
   /** Returns whether it has posted to an account that the report covers. */
   private addEntry(spans: Span[], entry: BareEntry, ofEntry: Dimension, sign: bigint): boolean {
     const { rules } = this.snapshot.channel.chart!;
+    if (this.nameTypes?.rules !== rules) this.nameTypes = new NameTypes(rules);
     const isIncome = this.question.kind === "income";
     const { day } = entry;
     let isCovered = false;
@@ -256,7 +254,7 @@ export class Tally {
       const ofAccount = this.scope.dimensionOf(move.account);
       if (ofAccount === undefined) continue;
       isCovered = true;
-      const { type } = rules.of(move.account)!;
+      const type = this.nameTypes.of(move.account);
       const key = this.keyOf(move.account, type, ofEntry ?? ofAccount);
       if (isIncome && key === undefined) continue;
       const [debits, credits] = [sign * move.debits, sign * move.credits];
@@ -286,9 +284,8 @@ export class Tally {
     };
     const probe = { ...query, kind: ItemKind.listTotals, text: scope.root, limit: probeItems };
     const page = await this.snapshot.read(probe);
-    visitPage(page, scope.root, visit);
-    if (page.more && !found)
-      await forEachIn(this.snapshot, scope.branches, query, visit, () => found);
+    await scope.visitPage(page, scope.root, visit);
+    if (page.more && !found) await scope.forEachIn(scope.branches, query, visit, () => found);
     return found;
   }
 
@@ -332,6 +329,16 @@ export class Tally {
       currentEarnings: this.money(within),
     };
   }
+}
+
+/** It is several times as fast as `split` and `join`. */
+function firstParts(name: string, depth: number): string {
+  let end = -1;
+  for (let parts = 0; parts < depth; parts += 1) {
+    end = name.indexOf(":", end + 1);
+    if (end < 0) return name;
+  }
+  return name.slice(0, end);
 }
 
 function sumIn(amounts: Amounts): Sum {
