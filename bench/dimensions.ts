@@ -1,13 +1,24 @@
 /**
- * Income statements by dimension on one server, beside the plain one and PostgreSQL's answers on the feed's tables. A lender
- * has a loan for every ten entries. Each loan is a group with a `product`, and each entry has a `branch`.
+ * Income statements by dimension on one server, beside the plain one and PostgreSQL's answers on the feed's tables.
  *
- * Reports run in a thread with 256 MiB of heap, first alone, and then beside a client that posts one entry after another.
- * Run scripts/download.mjs feed-sinks first, or give --no-postgres.
+ * The books: a lender has a loan for every ten entries, unless --loans says otherwise. Each loan is a group with two
+ * accounts and one of four `product` tags. Each entry has two lines, and one of five `branch` tags.
  *
- * Usage: node scripts/bench.mjs dimensions [--entries=100000,1000000] [--rounds=5] [--no-postgres]
+ * The method:
+ * - A fresh server with default settings is filled. Reports then run in a thread with 256 MiB of heap, so one that
+ *   needs more fails the run. They stream all rows, without titles.
+ * - A round asks each question once, so that a slow spell of the machine hits all of them. A time is the median of
+ *   the rounds.
+ * - Each question is then repeated for at least a second, beside a client that posts one entry after another. The
+ *   table shows how long those posts took.
+ * - PostgreSQL has its default settings. It is filled by `pacioli feed`, vacuumed and analysed, which is not timed.
+ *   Its answers must have the same number of rows and the same sum. Run scripts/download.mjs feed-sinks first, or give
+ *   --no-postgres.
+ *
+ * Usage: node scripts/bench.mjs dimensions [--entries=100000,1000000] [--loans=COUNT] [--rounds=5] [--no-postgres]
+ *   [--only=TEXT], for the questions whose names have this text
  */
-import { strictEqual } from "node:assert";
+import { deepStrictEqual } from "node:assert";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
@@ -27,12 +38,17 @@ const branches = `select split_part(account, ':', 1), coalesce(e.tags->>'branch'
   from ${postings} join pacioli.entries e using (seq)
   left join pacioli.entries r on r.book = e.book and r.key = e.reverses where ${income}`;
 
-const questions: Record<string, { options: ReportOptions; sql: string }> = {
+interface Question {
+  readonly options: ReportOptions;
+  readonly sql: string;
+}
+
+const allQuestions: Record<string, Question> = {
   "plain, a row for each account": {
     options: {},
     sql: `select account, -sum(amount) as amount from ${postings} where ${income} group by 1 order by 1`,
   },
-  "by an account tag, the same rows": {
+  "by an account tag, a row for each account": {
     options: { by: { accountTag: "product" } },
     sql: `select account, coalesce(a.tags->>'product', g.tags->>'product'), -sum(amount) as amount from ${postings}
       left join pacioli.named_groups g on g.book = p.book and g.name = 'loans:' || split_part(account, ':', 2)
@@ -46,7 +62,7 @@ const questions: Record<string, { options: ReportOptions; sql: string }> = {
     options: { tags: { branch: "b0" }, depth: 1 },
     sql: `${branches} and coalesce(e.tags->>'branch', r.tags->>'branch') = 'b0' group by 1, 2`,
   },
-  "by an entry tag, rows for each account": {
+  "by an entry tag, up to five rows an account": {
     options: { by: { tag: "branch" } },
     sql: `${branches.replace("split_part(account, ':', 1)", "account")} group by 1, 2 order by 1, 2`,
   },
@@ -77,9 +93,8 @@ async function answerQuestions(port: number): Promise<void> {
 }
 
 /** The entries cover a year. One in twenty is backdated, and one in fifty reverses another without naming its tags. */
-async function fill(books: Books, entries: number): Promise<void> {
+async function fill(books: Books, entries: number, loans: number): Promise<void> {
   const random = new Prng(1);
-  const loans = Math.ceil(entries / 10);
   await books.define({
     zone: "UTC",
     currencies: { USD: 2 },
@@ -112,84 +127,100 @@ async function fill(books: Books, entries: number): Promise<void> {
 
 let posted = 0;
 
-/** How long each post has taken until the work was done, in rising order. */
-async function postsBeside(books: Books, work: Promise<unknown>): Promise<number[]> {
+/** How long each post has taken while the work was repeated, in rising order. */
+async function postsBeside(books: Books, work: () => Promise<unknown>): Promise<number[]> {
   const lines = [{ debit: "bank", credit: "capital", amount: "1.00 USD" }];
   const postsMs: number[] = [];
   let isDone = false;
-  const done = work.finally(() => {
+  const repeat = async (): Promise<void> => {
+    for (const endMs = performance.now() + 1000; performance.now() < endMs;) await work();
     isDone = true;
-  });
-  while (!isDone) {
-    const startMs = performance.now();
-    await books.post(`beside-${posted++}`, { lines });
-    postsMs.push(performance.now() - startMs);
-  }
-  await done;
+  };
+  const post = async (): Promise<void> => {
+    while (!isDone) {
+      const startMs = performance.now();
+      await books.post(`beside-${posted++}`, { lines });
+      postsMs.push(performance.now() - startMs);
+    }
+  };
+  await Promise.all([repeat(), post()]);
   return postsMs.sort((a, b) => a - b);
 }
 
-async function inRounds(rounds: number, ask: () => Promise<Answer>): Promise<Answer> {
-  const answers: Answer[] = [];
-  while (answers.length < rounds) answers.push(await ask());
-  return { ...answers[0]!, ms: median(answers.map(({ ms }) => ms)) };
+interface Plan {
+  readonly questions: readonly (Question & { name: string })[];
+  readonly rounds: number;
+  readonly withPostgres: boolean;
 }
 
-/** The same questions on the tables that the feed has filled, with PostgreSQL's default settings. */
-async function askPostgres(port: number, rounds: number): Promise<Answer[]> {
+type Ask = (question: Question) => Promise<Answer>;
+
+async function inRounds({ questions, rounds }: Plan, ask: Ask): Promise<Answer[]> {
+  const answers = questions.map((): Answer[] => []);
+  for (let round = 0; round < rounds; round += 1)
+    for (const [at, question] of questions.entries()) answers[at]!.push(await ask(question));
+  return answers.map((all) => ({ ...all[0]!, ms: median(all.map(({ ms }) => ms)) }));
+}
+
+async function askPostgres(port: number, plan: Plan): Promise<Answer[]> {
   const postgres = await Postgres.create();
   const words = [mainScript, "feed", `--addresses=${port}`, `--to=${postgres.url()}`, "--once"];
   const feed = new Child(process.execPath, words, {});
   if ((await feed.ended) !== 0) throw new Error(feed.stderr);
   const client = await postgres.connect();
   await client.query("vacuum analyze");
-  const answers: Answer[] = [];
-  for (const { sql } of Object.values(questions)) {
-    const ask = async (): Promise<Answer> => {
-      const startMs = performance.now();
-      const { rows } = await client.query<{ amount: string }>(sql);
-      const cents = rows.reduce((sum, { amount }) => sum + centsOf(amount), 0);
-      return { ms: performance.now() - startMs, rows: rows.length, cents };
-    };
-    answers.push(await inRounds(rounds, ask));
-  }
+  const answers = await inRounds(plan, async ({ sql }) => {
+    const startMs = performance.now();
+    const { rows } = await client.query<{ amount: string }>(sql);
+    const cents = rows.reduce((sum, { amount }) => sum + centsOf(amount), 0);
+    return { ms: performance.now() - startMs, rows: rows.length, cents };
+  });
   await client.end();
   await postgres.kill();
   return answers;
 }
 
-async function measure(entries: number, rounds: number, withPostgres: boolean): Promise<void> {
+const rounded = (figure: number): string => formatCount(Math.round(figure));
+
+function print(head: string[], table: string[][]): void {
+  const isFigure = head.map((_, at) => at > 0);
+  console.log(formatTable(head, table, isFigure));
+}
+
+async function measure(entries: number, loans: number, plan: Plan): Promise<void> {
   const { port } = (await startFresh({ development: false })).server;
   const client = connect(port);
   const resourceLimits = { maxOldGenerationSizeMb: 224, maxYoungGenerationSizeMb: 32 };
   const worker = new Worker(new URL(import.meta.url), { workerData: port, resourceLimits });
-  const ask = (options: ReportOptions): Promise<Answer> =>
-    inRounds(rounds, async () => {
-      worker.postMessage(options);
-      return (await once(worker, "message"))[0];
-    });
+  const ask: Ask = async ({ options }) => {
+    worker.postMessage(options);
+    return (await once(worker, "message"))[0];
+  };
   try {
     const books = await openBooks(client);
-    await fill(books, entries);
-    const answers: Answer[] = [];
-    for (const { options } of Object.values(questions)) answers.push(await ask(options));
-    const peers = withPostgres ? await askPostgres(port, rounds) : [];
+    await fill(books, entries, loans);
+    const answers = await inRounds(plan, ask);
     const table: string[][] = [];
-    for (const [at, [name, { options }]] of Object.entries(questions).entries()) {
-      const { ms, rows, cents } = answers[at]!;
-      if (withPostgres) strictEqual(`${peers[at]!.rows} ${peers[at]!.cents}`, `${rows} ${cents}`);
-      const postsMs = await postsBeside(books, ask(options));
+    for (const [at, question] of plan.questions.entries()) {
+      const { ms, rows } = answers[at]!;
+      const postsMs = await postsBeside(books, () => ask(question));
       const waits = [0.5, 0.99].map((share) => postsMs[Math.floor(share * postsMs.length)]!);
       table.push([
-        name,
-        ...[rows, ms, (1000 * entries) / ms].map((figure) => formatCount(Math.round(figure))),
+        question.name,
+        ...[rows, ms, (1000 * entries) / ms].map(rounded),
         ...waits.map((wait) => wait.toFixed(1)),
-        withPostgres ? formatCount(Math.round(peers[at]!.ms)) : "",
       ]);
     }
-    const head = ["rows", "ms", "entries/s", "posts p50, ms", "p99", "PostgreSQL, ms"];
-    const isFigure = [false, ...head.map(() => true)];
-    console.log(formatTable([`${formatCount(entries)} entries`, ...head], table, isFigure));
+    const title = `${formatCount(entries)} entries, ${formatCount(loans)} loans`;
+    print([title, "rows", "ms", "entries/s", "posts p50, ms", "p99"], table);
+    if (!plan.withPostgres) return;
+    const peers = await askPostgres(port, plan);
+    const sums = (all: Answer[]) => all.map(({ rows, cents }) => [rows, cents]);
+    deepStrictEqual(sums(peers), sums(answers));
+    print(
+      ["PostgreSQL", "ms"],
+      plan.questions.map(({ name }, at) => [name, rounded(peers[at]!.ms)]),
+    );
   } finally {
     await worker.terminate();
     client.destroy();
@@ -202,10 +233,16 @@ if (isMainThread) {
     allowNegative: true,
     options: {
       entries: { type: "string", default: "100000,1000000" },
+      loans: { type: "string" },
       rounds: { type: "string", default: "5" },
+      only: { type: "string", default: "" },
       postgres: { type: "boolean", default: true },
     },
   });
-  for (const entries of values.entries.split(","))
-    await measure(Number(entries), Number(values.rounds), values.postgres);
+  const questions = Object.entries(allQuestions)
+    .filter(([name]) => name.includes(values.only))
+    .map(([name, question]) => ({ name, ...question }));
+  const plan = { questions, rounds: Number(values.rounds), withPostgres: values.postgres };
+  for (const entries of values.entries.split(",").map(Number))
+    await measure(entries, Number(values.loans ?? Math.ceil(entries / 10)), plan);
 } else await answerQuestions(workerData);
