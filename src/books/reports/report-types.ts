@@ -1,4 +1,4 @@
-/** Reports, statements and the general ledger, as callers see them. docs/reports.md describes every field. */
+/** Reports, statements and the general ledger, as callers see them. docs/reports.md explains them with examples. */
 import type { AccountType } from "../../protocol/books/account-types.ts";
 import type {
   AccountName,
