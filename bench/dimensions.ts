@@ -5,7 +5,7 @@
  * accounts and one of four `product` tags. Each entry has two lines, and one of five `branch` tags.
  *
  * The method:
- * - A fresh server with default settings is filled. Reports then run in a thread with 256 MiB of heap, so one that
+ * - A fresh server with default settings is filled. Reports then run in a process with 256 MiB of heap, so one that
  *   needs more fails the run. They stream all rows, without titles.
  * - A round asks each question once, so that a slow spell of the machine hits all of them. A time is the median of
  *   the rounds.
@@ -13,15 +13,15 @@
  *   table shows how long those posts took.
  * - PostgreSQL has its default settings. It is filled by `pacioli feed`, vacuumed and analysed, which is not timed.
  *   Its answers must have the same number of rows and the same sum. Run scripts/download.mjs feed-sinks first, or give
- *   --no-postgres.
+ *   --postgres-rounds=0.
  *
- * Usage: node scripts/bench.mjs dimensions [--entries=100000,1000000] [--loans=COUNT] [--rounds=5] [--no-postgres]
- *   [--only=TEXT], for the questions whose names have this text
+ * Usage: node scripts/bench.mjs dimensions [--entries=100000,1000000] [--loans=COUNT] [--rounds=5] [--postgres-rounds=3]
+ *   [--only=REGEXP], for the questions whose names match
  */
 import { deepStrictEqual } from "node:assert";
+import { fork } from "node:child_process";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
-import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { type Books, openBooks, type ReportOptions } from "../src/books/index.ts";
 import { createClient } from "../src/client/index.ts";
 import { Prng } from "../src/core/prng.ts";
@@ -77,10 +77,10 @@ interface Answer {
 const connect = (port: number) => createClient({ cluster_id: 0n, replica_addresses: [port] });
 const centsOf = (amount: string): number => Math.round(100 * Number.parseFloat(amount));
 
-/** The thread's work. */
+/** The work of the process that has the limited heap. */
 async function answerQuestions(port: number): Promise<void> {
   const books = await openBooks(connect(port));
-  parentPort!.on("message", async (options: ReportOptions) => {
+  process.on("message", async (options: ReportOptions) => {
     const startMs = performance.now();
     const { pages } = await books.streamReport("income", "USD", { ...options, titles: false });
     let [rows, cents] = [0, 0];
@@ -88,7 +88,7 @@ async function answerQuestions(port: number): Promise<void> {
       rows += page.length;
       for (const { amount } of page) cents += centsOf(amount);
     }
-    parentPort!.postMessage({ ms: performance.now() - startMs, rows, cents } satisfies Answer);
+    process.send!({ ms: performance.now() - startMs, rows, cents } satisfies Answer);
   });
 }
 
@@ -150,7 +150,7 @@ async function postsBeside(books: Books, work: () => Promise<unknown>): Promise<
 interface Plan {
   readonly questions: readonly (Question & { name: string })[];
   readonly rounds: number;
-  readonly withPostgres: boolean;
+  readonly postgresRounds: number;
 }
 
 type Ask = (question: Question) => Promise<Answer>;
@@ -190,10 +190,14 @@ function print(head: string[], table: string[][]): void {
 async function measure(entries: number, loans: number, plan: Plan): Promise<void> {
   const { port } = (await startFresh({ development: false })).server;
   const client = connect(port);
-  const resourceLimits = { maxOldGenerationSizeMb: 224, maxYoungGenerationSizeMb: 32 };
-  const worker = new Worker(new URL(import.meta.url), { workerData: port, resourceLimits });
+  // The young generation takes three semi-spaces.
+  const execArgv = ["--max-old-space-size=160", "--max-semi-space-size=32"];
+  const worker = fork(import.meta.filename, [String(port)], { execArgv });
+  worker.on("exit", () => {
+    if (!worker.killed) worker.emit("error", new Error("the process of the reports has failed"));
+  });
   const ask: Ask = async ({ options }) => {
-    worker.postMessage(options);
+    worker.send(options);
     return (await once(worker, "message"))[0];
   };
   try {
@@ -213,8 +217,8 @@ async function measure(entries: number, loans: number, plan: Plan): Promise<void
     }
     const title = `${formatCount(entries)} entries, ${formatCount(loans)} loans`;
     print([title, "rows", "ms", "entries/s", "posts p50, ms", "p99"], table);
-    if (!plan.withPostgres) return;
-    const peers = await askPostgres(port, plan);
+    if (plan.postgresRounds === 0) return;
+    const peers = await askPostgres(port, { ...plan, rounds: plan.postgresRounds });
     const sums = (all: Answer[]) => all.map(({ rows, cents }) => [rows, cents]);
     deepStrictEqual(sums(peers), sums(answers));
     print(
@@ -222,27 +226,30 @@ async function measure(entries: number, loans: number, plan: Plan): Promise<void
       plan.questions.map(({ name }, at) => [name, rounded(peers[at]!.ms)]),
     );
   } finally {
-    await worker.terminate();
+    worker.kill();
     client.destroy();
     await cleanUp();
   }
 }
 
-if (isMainThread) {
+if (process.send === undefined) {
   const { values } = parseArgs({
-    allowNegative: true,
     options: {
       entries: { type: "string", default: "100000,1000000" },
       loans: { type: "string" },
       rounds: { type: "string", default: "5" },
       only: { type: "string", default: "" },
-      postgres: { type: "boolean", default: true },
+      "postgres-rounds": { type: "string", default: "3" },
     },
   });
   const questions = Object.entries(allQuestions)
-    .filter(([name]) => name.includes(values.only))
+    .filter(([name]) => new RegExp(values.only).test(name))
     .map(([name, question]) => ({ name, ...question }));
-  const plan = { questions, rounds: Number(values.rounds), withPostgres: values.postgres };
+  const plan = {
+    questions,
+    rounds: Number(values.rounds),
+    postgresRounds: Number(values["postgres-rounds"]),
+  };
   for (const entries of values.entries.split(",").map(Number))
     await measure(entries, Number(values.loans ?? Math.ceil(entries / 10)), plan);
-} else await answerQuestions(workerData);
+} else await answerQuestions(Number(process.argv[2]));
