@@ -167,7 +167,7 @@ test.each(firstInCi(2, [1, 2, 3, 4, 5, 6]))(
     const rig = new Rig(seed, { shrunken: isShrunken, cacheBytes: 2 ** 24 });
     if (isShrunken) {
       const before = { ...entryBudgets };
-      Object.assign(entryBudgets, { pageEntries: 9, followers: 2, kept: 3 });
+      Object.assign(entryBudgets, { pageEntries: 9, decoded: 4, followers: 2, kept: 3 });
       onTestFinished(() => void Object.assign(entryBudgets, before));
       const names = { ...nameBudgets };
       Object.assign(nameBudgets, { listedBytes: 300, lookedUp: 3 });

@@ -14,13 +14,15 @@ import type { Query } from "../../protocol/books/items.ts";
 import { tagText } from "../input.ts";
 import { type AskedTag, type Dimension, dimensionOf, type TagValues } from "../reads/asked-tags.ts";
 import { pagesAhead } from "../reads/lists.ts";
-import { itemsOf, lookUpAll, type Page } from "../transport/channel.ts";
+import { itemsOf, lookUpAll } from "../transport/channel.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** Tests shrink these. */
 export const entryBudgets = {
   /** Posts wait while the ledger fills a page. */
   pageEntries: 2048,
+  /** Of a page, so many are decoded together. Objects that live only briefly cost the garbage collector nothing. */
+  decoded: 128,
   /** Followers that are read together. */
   followers: 256,
   /** The followed entries whose tags are kept. Any other takes a lookup. */
@@ -54,7 +56,7 @@ export class TaggedEntries {
   /** At least those that pass the filter and post at or below this name up to this day. */
   candidates(text: string, through: number): Entries {
     const wanted = this.asked[0]?.wanted;
-    if (wanted === undefined) return this.list({ text, through });
+    if (wanted === undefined) return this.list({ text, through }, entryBudgets.decoded);
     const start = this.starts[0]!;
     // A follower may have an earlier date, and a settlement other accounts, so neither narrows this list.
     return this.withFollowers(
@@ -126,19 +128,25 @@ export class TaggedEntries {
     }
   }
 
-  private async *list(given: Omit<Query, "kind">): Entries {
+  private async *list(given: Omit<Query, "kind">, size = entryBudgets.pageEntries): Entries {
     const query = { ...given, kind: ItemKind.listEntries, limit: entryBudgets.pageEntries };
-    for await (const page of pagesAhead(this.snapshot, query)) yield this.entriesIn(page);
+    for await (const page of pagesAhead(this.snapshot, query)) {
+      const reader = page.items();
+      for (let left = page.count; left > 0; left -= size) {
+        const entries: BareEntry[] = [];
+        while (entries.length < Math.min(left, size))
+          entries.push(readBareEntry(reader, this.currency));
+        yield entries;
+      }
+    }
   }
 
   private async lookUp(keys: readonly string[]): Promise<BareEntry[]> {
     const read = async (text: string) =>
-      this.entriesIn(await this.snapshot.read({ kind: ItemKind.readEntry, text }));
+      itemsOf(await this.snapshot.read({ kind: ItemKind.readEntry, text }), (reader) =>
+        readBareEntry(reader, this.currency),
+      );
     return (await lookUpAll(keys, read)).flat();
-  }
-
-  private entriesIn(page: Page): BareEntry[] {
-    return itemsOf(page, (reader) => readBareEntry(reader, this.currency));
   }
 }
 
