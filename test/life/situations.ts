@@ -62,6 +62,7 @@ export const situations = [
   "an import gets books of an older snapshot",
   "an import has an open hold with a deadline",
   "an import has a list",
+  "an import has a group with a title and tags",
   "an import has a guard over a branch",
   "an import has a payout of a branch",
   "an import has a stated side",

@@ -16,6 +16,7 @@ import {
   dayAfter,
   dayAt,
   decimals,
+  describedGroups,
   firmAccounts,
   firms,
   guests,
@@ -367,6 +368,18 @@ async function changeSharedMin(caller: Caller): Promise<void> {
   await caller.update({ sharedMin: removes ? null : `${min}` }, name);
 }
 
+/** Sets or removes a group's title, its tags or both. Each new value is unique, so that the book gets a record. */
+async function describeGroup(caller: Caller): Promise<void> {
+  const { life, book } = caller;
+  if (life.cluster.level < 9) return;
+  const group = life.pick(describedGroups);
+  const known = book.settings.get(group) ?? {};
+  const removes = (field: unknown): boolean => Boolean(field) && life.random.chance(0.4);
+  const title = removes(known.title) ? null : `Group ${life.next("title")}`;
+  const tags = removes(known.tags?.["product"]) ? {} : { product: `p${life.next("title")}` };
+  await caller.update(life.pick<Settings>([{ title }, { tags }, { title, tags }]), group);
+}
+
 /** Sets or lifts a freeze or limit of a firm, near its figures. The last release cannot restate a value, so it never does. */
 async function changeFirm(caller: Caller): Promise<void> {
   const { life, book, currency, application } = caller;
@@ -440,6 +453,9 @@ export const ruleChanges: readonly Kind[] = [
   ofBooks("settings, and then a title", 4, async (caller) => {
     await changeSettings(caller);
     await caller.update({ title: `Title ${caller.life.next("title")}` });
+  }),
+  ofBooks("titles and tags of groups", 5, async (caller) => {
+    for (let count = 0; count < 3; count += 1) await describeGroup(caller);
   }),
   ofBooks("limits that are removed again", 3, async (caller) => {
     const { life } = caller;

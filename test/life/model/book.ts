@@ -13,6 +13,8 @@ import {
   type Currency,
   covers,
   dayAfter,
+  describedGroups,
+  descriptionFact,
   entryFact,
   type Facts,
   firms,
@@ -455,6 +457,8 @@ export class Book {
     facts.set(`${book}: locked through`, this.lockedThrough);
     for (const name of wallets)
       facts.set(`${book}: settings of ${name}`, settingsFact(name, this.settings.get(name) ?? {}));
+    for (const name of describedGroups)
+      facts.set(`${book}: description of ${name}`, descriptionFact(this.settings.get(name)));
     for (const name of firms) {
       const settings = this.settings.get(name) ?? {};
       const exact = branchFields.filter((field) => settings[field] && !covers(settings, field));

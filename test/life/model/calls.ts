@@ -63,6 +63,8 @@ export const firmAccounts = [
   "firms:acme:west",
 ] as const;
 export const firms = firmAccounts.slice(0, 2);
+/** Names without an account of their own, which get titles and tags from level 9. The last has no account below it. */
+export const describedGroups = [walletBranch, ...sellers, "guests:ines", "sellers:new"] as const;
 export const plainLedger = 1;
 
 export const sharedRules = {
@@ -158,6 +160,7 @@ export interface Post {
 
 export interface Settings {
   readonly title?: string | null;
+  readonly tags?: Readonly<Record<string, string>>;
   readonly min?: string | null;
   readonly max?: string | null;
   readonly frozen?: boolean;
@@ -283,6 +286,9 @@ export function atLevel<Event extends { readonly kind: string }>(
 ): Event {
   return event.kind === "post" ? { ...event, isOfLevel8: level < 9 } : event;
 }
+
+export const descriptionFact = ({ title, tags }: Settings = {}): string =>
+  `title ${title ?? "none"}, tags ${JSON.stringify(Object.entries(tags ?? {}).sort())}`;
 
 export function settingsFact(name: string, settings: Settings): string {
   const { title, min, max, frozen, frozenBelow } = settings;

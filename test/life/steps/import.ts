@@ -4,7 +4,7 @@
  */
 import { levelLatest } from "../../../src/core/format-level.ts";
 import type { Life } from "../life.ts";
-import { atLevel, wallets } from "../model/calls.ts";
+import { atLevel, describedGroups, wallets } from "../model/calls.ts";
 import { Model } from "../model/model.ts";
 import { Caller, changeSettings, daysAgo, takeTurns, work } from "../workload.ts";
 import { countIn, type Printed } from "../world/commands.ts";
@@ -105,6 +105,12 @@ function judgeClaims(life: Life, printed: Printed): void {
     "an import has an entry that level 9 would refuse",
     Model.of(asNew).history.some(
       ({ outcome }, at) => outcome.status !== "ok" && asNew[at]!.outcome.status === "ok",
+    ),
+  );
+  life.reach(
+    "an import has a group with a title and tags",
+    [...books.values()].some(({ settings }) =>
+      describedGroups.some((name) => settings.get(name)?.title && settings.get(name)?.tags),
     ),
   );
   const sharings = [...books.values()].map(({ sharing }) => sharing);

@@ -6,6 +6,8 @@
  */
 import type { Entry } from "../../../src/books/index.ts";
 import {
+  describedGroups,
+  descriptionFact,
   entryFact,
   type Facts,
   firmAccounts,
@@ -71,6 +73,10 @@ export async function readRecords(reader: Application, names: Iterable<string>):
     for (const wallet of wallets) {
       const settings = (await books.account(wallet)) as Settings;
       facts.set(`${name}: settings of ${wallet}`, settingsFact(wallet, settings));
+    }
+    for (const group of describedGroups) {
+      const settings = (await books.account(group)) as Settings | undefined;
+      facts.set(`${name}: description of ${group}`, descriptionFact(settings));
     }
     for (const firm of firms) {
       const { exact = [], ...settings } = (await books.account(firm))!;
