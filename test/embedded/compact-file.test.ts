@@ -99,6 +99,23 @@ test("a killed program loses no acknowledged batch, whatever their sizes", async
   await succeeds("inspect", "integrity", path);
 });
 
+test("a backup has no gap after a large op has ended the checkpoint of a close", async () => {
+  const [path, folder] = [newPath(), newPath()];
+  const first = await openLedger(path);
+  await first.createAccounts(accounts);
+  await first.backup(folder);
+  // The last of these is op 96, which takes the strides up to op 99.
+  for (const size of [1, 1, 1, ...Array<number>(23).fill(8189)])
+    await first.createTransfers(batch(size));
+  await first.close();
+  expect(await succeeds("inspect", "superblock", path)).toMatch(/checkpoint +op 96\b/);
+  const second = await openLedger(path);
+  await second.createTransfers(batch(8189));
+  await second.backup(folder);
+  await second.close();
+  expect(await succeeds("backup", "status", folder)).toMatch(/\(op 0\) to \S+ \(op 100\)\n/);
+});
+
 const [source, backup] = [newPath(), newPath()];
 const sizes = [8189, 8189, 1, 300, 2100, 4200, 8189];
 const total = BigInt(sizes.reduce((sum, size) => sum + size));
