@@ -429,6 +429,31 @@ test.each<[string, NewEntry]>([
   expect((await reconciled(text)).found).toEqual([]);
 });
 
+test.each([
+  ["4711", "4712"],
+  ["ADA", "BOB"],
+])(
+  "a row that names the loan %s confirms no reversal of an instalment of %s",
+  async (own, other) => {
+    await pay("january-a", "01-15", 85, { tags: { loan: own } });
+    await pay("february-a", "02-15", 85, { tags: { loan: own } });
+    await pay("february-b", "02-15", 85, { tags: { loan: other } });
+    await giveBack("february-b");
+    const row = `${usual}2024-03-12,-85,`;
+    expect((await reconciled(row + own)).found).toEqual(["reference_differs 4 back-b"]);
+    expect((await reconciled(row + other)).found).toEqual([]);
+  },
+);
+
+test("a wrong reversal is found although the named payment was reversed in a later month", async () => {
+  await pay("named", "01-15", 85, { memo: "Instalment 88213" });
+  await pay("other", "02-15", 85);
+  await giveBack("other");
+  await giveBack("named", { date: "2024-04-25" });
+  const text = `${usual}2024-03-12,-85,88213`;
+  expect((await reconciled(text)).found).toEqual(["reference_differs 4 back-r"]);
+});
+
 test.each(["DD-4102", "RET-1,Returned DD-4102", "B-77,Returned DD-4102"])(
   "the row %s confirms no reversal of DD-4101, although the books lack its debit",
   async (texts) => {

@@ -31,8 +31,6 @@ export interface StatementItem extends Item {
 export interface BookItem extends Item {
   readonly key: string;
   readonly reverses: string | undefined;
-  /** Other entries have taken all of it back. */
-  readonly isReversed?: boolean;
   /** The amounts of its lines on the account, if it has several. */
   readonly parts?: readonly bigint[] | undefined;
 }

@@ -21,7 +21,7 @@ import {
 import { specific } from "./match-references.ts";
 import { hasConflict, shortKey } from "./mentions.ts";
 
-/** The payments in one direction that have one reference, and that could still be reversed. */
+/** The payments in one direction that have one reference. Reversed ones count, because that may have happened later. */
 interface Payments {
   count: number;
   largest: bigint;
@@ -57,7 +57,6 @@ export class Originals {
   }
 
   tally(entry: BookItem): void {
-    if (entry.isReversed) return;
     const tallies = isReceived(entry) ? this.received : this.paid;
     for (const key of new Set(specific(entry)).intersection(this.ofRows)) {
       const payments = tallies.get(key) ?? { count: 0, largest: 0n, firstDay: entry.day };
@@ -103,7 +102,7 @@ export class Originals {
     const tallies = isReceived(reversal) ? this.paid : this.received;
     const [keys, ofOriginal] = [specific(row), specific(original)];
     // The fewer payments have a reference, the more it says: the number of a debit outranks that of its batch.
-    const itself = !original.isReversed && isWithin(original, this.tallied) ? 1 : 0;
+    const itself = isWithin(original, this.tallied) ? 1 : 0;
     const rivals = Math.min(
       ...keys
         .filter((key) => ofOriginal.includes(key))
@@ -115,10 +114,7 @@ export class Originals {
       const { count, largest, firstDay } = payments;
       if (count > rivals || largest < sizeOf(reversal) || firstDay > row.day) return false;
       // Several payments may have the number of a loan, but also that of the day's batch, which the reversal is in too.
-      return (
-        count === 1 ||
-        (!specific(reversal).includes(key) && hasConflict({ rows: [row], entries: [original] }))
-      );
+      return count === 1 || !specific(reversal).includes(key);
     });
   }
 

@@ -127,7 +127,6 @@ function itemReader({ name, sign }: Account, code: string, rows: readonly Statem
     const item = {
       key,
       reverses,
-      isReversed: entry.state === "reversed",
       parts: changes.length > 1 ? changes : undefined,
       day: dayNumber(entry.date),
       units,
