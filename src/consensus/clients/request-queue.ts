@@ -7,6 +7,9 @@
  * same order (wire/header.ts `groupEntry`); the table comes last because bodies arrive before
  * their number is known. A group of one is sealed as a plain prepare.
  *
+ * Starting prepares while the disk is busy would use up a volume's I/Os. A client that sent its waiting entries in two
+ * alternating halves was slower than one that sent them together.
+ *
  * Invariants:
  * - An item never exceeds a message, `groupRequestsMax` requests, the bound on reply bytes, or `eventsMax` new rows.
  * - A `register` is alone in its item: the session number is the op.

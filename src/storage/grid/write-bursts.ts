@@ -9,6 +9,8 @@
  * With batches of 253, bursts lower the median latency by 7 to 8 %. Making every grid write durable instead costs 11 %
  * of the throughput. Joining adjacent blocks gains nothing, because the block layer already merges their requests.
  *
+ * On three replicas, postponing the blocks of a long prepare lowers the median latency by 2 to 7 %.
+ *
  * Invariants:
  * - Nothing is held while an op or a checkpoint waits.
  * - A tick ends the holding, or `postponedTicks` do. A peer that needs a held block for a repair therefore gets it even

@@ -3,6 +3,8 @@
  *
  * They share the cuts of transfers, because a schedule of their own would duplicate all pacing state. The price is
  * small runs if accounts are seldom created.
+ *
+ * Creating a million accounts takes about 2.5 s, against 1.8 s with indexes in memory. Transfers cost the same.
  */
 import type { BlockFetcher } from "./block-fetcher.ts";
 import { IdFinder } from "./id-finder.ts";

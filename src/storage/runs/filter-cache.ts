@@ -15,6 +15,9 @@
  *
  * Evicting whole filters would cost several reads per id as soon as the budget is short. Folding them would need an
  * allocator for several sizes. The hashes are not secret, so crafted ids can slow lookups, but cannot change results.
+ *
+ * Fences stay in memory. Paging them would save 25 MB per billion transfers, but every step of a lookup could then wait
+ * for a read.
  */
 import { assert } from "../../core/assert.ts";
 import {

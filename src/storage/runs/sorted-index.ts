@@ -4,6 +4,11 @@
  *
  *   active ──cut──▶ sealed ──block by block──▶ sealedRun ──complete──▶ levels[0]
  *   levels[n] ──four of them, merged block by block──▶ levels[n + 1]
+ *
+ * At 40 million transfers, each entry is written at most four times, and an index averages 14 runs. Fences and cached
+ * filters make probing them cheap. Leveled compaction would leave three or four runs, but write each entry about ten
+ * times. A hash table on disk needs random writes and has no order. One run per checkpoint would make tiny runs under
+ * small batches.
  */
 import { assert } from "../../core/assert.ts";
 import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";

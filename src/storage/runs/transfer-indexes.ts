@@ -1,5 +1,8 @@
 /**
  * The sorted indexes over transfers as the ledger sees them: the `TransferIndexes` of ledger/store.ts.
+ *
+ * The ids and `user_data_64` of a book's lines only repeat their timestamps, but stay in the indexes. Without them,
+ * every query by `user_data_64` would also have to search by time. Packed, they take a fourteenth of an entry's bytes.
  */
 import type { BlockFetcher } from "./block-fetcher.ts";
 import type { CutPosition } from "./cut-position.ts";
