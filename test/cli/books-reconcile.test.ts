@@ -445,6 +445,47 @@ test.each([
   },
 );
 
+test.each([
+  ["loan", "-85,4711", 0],
+  ["reference", "-85,4711", 0],
+  ["loan", "-85,4711,Batch B-77", 0],
+  ["loan", "-88,4711", 3],
+])(
+  "a wrong reversal whose tag %s copies the loan of the row %s is found",
+  async (tag, row, charge) => {
+    const more = { tags: { [tag]: "4711" } };
+    await pay("january-a", "01-15", 85, { tags: { loan: "4711" } });
+    await pay("february-a", "02-15", 85, { tags: { loan: "4711", batch: "B-77" } });
+    await pay("february-b", "02-15", 85, { tags: { loan: "4712", batch: "B-77" } });
+    await giveBack("february-b", more);
+    if (charge > 0) await pay("charge", "03-12", -charge, more);
+    const text = `${usual}2024-03-12,${row}`;
+    expect((await reconciled(text)).found).toEqual([
+      `reference_differs 4 back-b${charge > 0 ? " charge" : ""}`,
+    ]);
+    await books.post("mended", { date: "2024-03-12", reverses: "back-b" });
+    await giveBack("february-a", more);
+    expect((await reconciled(text)).found).toEqual([]);
+  },
+);
+
+test("a refund in a later payout agrees, unless its row could mean an equal order of that payout", async () => {
+  const tags = { payout: "po_2" };
+  await pay("order-410", "02-02", 85, { tags: { payout: "po_1" } });
+  await pay("order-420", "03-10", 100, { tags });
+  await pay("order-430", "03-11", 40, { tags });
+  await giveBack("order-410", { tags });
+  await pay("order-440", "03-13", 85, { tags });
+  const orders = `${usual}2024-03-10,100,po_2\n2024-03-11,40,po_2\n2024-03-13,85,po_2\n`;
+  expect((await reconciled(`${orders}2024-03-12,-85,po_2`)).found).toEqual([]);
+
+  await pay("order-450", "03-09", 85, { tags });
+  const text = `${orders}2024-03-09,85,po_2\n2024-03-12,-85,po_2`;
+  expect((await reconciled(text)).found).toEqual(["reference_differs 8 back-0"]);
+  expect((await reconciled(`${text},Refund of order 410`)).found).toEqual([]);
+  expect((await reconciled(`${usual}2024-03-14,225,po_2`)).found).toEqual([]);
+});
+
 test("a wrong reversal is found although the named payment was reversed in a later month", async () => {
   await pay("named", "01-15", 85, { memo: "Instalment 88213" });
   await pay("other", "02-15", 85);

@@ -7,6 +7,8 @@
  *   number of the original's series (mentions.ts), because the payment that it names may never have been booked.
  * - Any other reference contradicts nothing, because banks give a return a number of its own. If that number is of the
  *   original's series, the reversal must have it too.
+ * - A reversal does not become right by copying the row's reference. If several payments have that reference, it may be
+ *   a loan's or a later payout's. The row then contradicts the reversal if one of them has exactly the amount.
  * - Of the other payments, only a tally for each reference of the statement is kept.
  */
 import {
@@ -30,22 +32,31 @@ interface Payments {
 
 const isReceived = ({ units }: Item): boolean => units > 0n;
 const sizeOf = ({ units }: Item): bigint => (units < 0n ? -units : units);
+const paymentKey = (units: bigint, reference: string): string => `${units} ${reference}`;
 
 export class Originals {
   private readonly byKey = new Map<string, BookItem>();
   private readonly received = new Map<string, Payments>();
   private readonly paid = new Map<string, Payments>();
   private readonly ofRows: ReadonlySet<string>;
+  /** The first day of a payment with a reversal's reference and a returned amount, or `Infinity` if there is none. */
+  private readonly firstEqual = new Map<string, number>();
 
   /** @param tallied - The days whose entries are given to `tally`. */
   constructor(
     private readonly tallied: Span,
-    rows: readonly StatementItem[] = none,
+    { rows, entries }: Group = { rows: [], entries: [] },
   ) {
     this.ofRows = new Set(rows.flatMap(specific));
+    const reversals = entries.filter(({ reverses }) => reverses !== undefined);
+    const copied = new Set(reversals.flatMap(specific));
+    for (const item of [...rows, ...reversals]) {
+      for (const key of specific(item))
+        if (copied.has(key)) this.firstEqual.set(paymentKey(-item.units, key), Infinity);
+    }
   }
 
-  /** Keeps those of the candidates that one of the entries reverses. @returns The keys of the originals still unknown. */
+  /** Keeps the candidates that one of the entries reverses. @returns The keys of the originals still unknown. */
   find(entries: readonly BookItem[], candidates = entries): Set<string> {
     const wanted = new Set(
       entries.flatMap(({ reverses }) =>
@@ -64,6 +75,9 @@ export class Originals {
       if (sizeOf(entry) > payments.largest) payments.largest = sizeOf(entry);
       payments.firstDay = Math.min(payments.firstDay, entry.day);
       tallies.set(key, payments);
+      const equal = paymentKey(entry.units, key);
+      if (entry.day < (this.firstEqual.get(equal) ?? -Infinity))
+        this.firstEqual.set(equal, entry.day);
     }
   }
 
@@ -112,10 +126,16 @@ export class Originals {
       const payments = tallies.get(key);
       if (payments === undefined || ofOriginal.includes(key) || ignored.has(key)) return false;
       const { count, largest, firstDay } = payments;
-      if (count > rivals || largest < sizeOf(reversal) || firstDay > row.day) return false;
-      // Several payments may have the number of a loan, but also that of the day's batch, which the reversal is in too.
-      return count === 1 || !specific(reversal).includes(key);
+      if (largest < sizeOf(reversal) || firstDay > row.day) return false;
+      if (count === 1 || !specific(reversal).includes(key)) return count <= rivals;
+      // The row's amount is not the reversal's if it includes a charge, or several reversals.
+      return rivals > 0 && [row, reversal].some((item) => this.hasEqual(item, key, row.day));
     });
+  }
+
+  /** Whether a payment with the reference, on or before the day, has exactly the amount that the item takes back. */
+  private hasEqual({ units }: Item, reference: string, day: number): boolean {
+    return (this.firstEqual.get(paymentKey(-units, reference)) ?? Infinity) <= day;
   }
 
   private originalOf({ reverses }: BookItem): BookItem | undefined {

@@ -185,7 +185,7 @@ async function readOriginals(
   const hasReversals = all.entries.some(({ reverses }) => reverses !== undefined);
   if (!hasReversals || all.rows.every((row) => specific(row).length === 0))
     return new Originals(span);
-  const originals = new Originals({ ...span, from: -Infinity }, all.rows);
+  const originals = new Originals({ ...span, from: -Infinity }, all);
   const unknown = originals.find(all.entries);
   originals.find(all.entries, await lookUpEntries(account, code, unknown, all.rows));
   await readEntries(
