@@ -22,7 +22,7 @@ import { groupEntries } from "../../native/kernels/sorted-runs/entry-groups.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { BlockShape, groupsOf } from "./block-shape.ts";
-import { compareTo, firstNotBelow, lastNotAbove } from "./entry-search.ts";
+import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { entryWordsLong, entryWordsShort, hasMasks } from "./options.ts";
 import { maskedKeyHigh, spanPositions, spanRows } from "./row-masks.ts";
 import type { Run } from "./run.ts";
@@ -109,22 +109,17 @@ export class BlockSearch {
     }
   }
 
-  /**
-   * After a `find` that ended in memory, at an entry with the key of `sought`: moves to the neighbouring entry, if `find`
-   * would return that one now. `target` is the row of `sought`.
-   */
-  step(sought: Uint32Array, target: number): boolean {
-    const direction = this.ascending ? 1 : -1;
-    const next = this.low + direction;
-    if (next < Math.max(1, this.viewFirst) || next >= this.viewEnd || !this.hasView()) return false;
-    const { words, at } = this;
-    const { entryWords } = this.run!;
-    if ((target - u64ReadNumber(words, at)) * direction <= 0) return false;
-    if (compareTo(words, at + direction * entryWords, sought, entryWords) === -direction)
-      return false;
-    this.low = next;
-    this.high = next;
-    return true;
+  /** After a `find` that ended in memory: the word index of the next entry of the walk, or −1 if it is not in view. */
+  get neighbourAt(): number {
+    const next = this.ascending ? this.low + 1 : this.low - 1;
+    if (next < Math.max(1, this.viewFirst) || next >= this.viewEnd || !this.hasView()) return -1;
+    return this.firstEntryAt + next * this.run!.entryWords;
+  }
+
+  /** Moves to that entry, as if `find` had returned it. */
+  step(): void {
+    this.low += this.ascending ? 1 : -1;
+    this.high = this.low;
   }
 
   /** The number of entries in memory from the last one found, in the direction of the walk; 0 if it was evicted. */
