@@ -3,6 +3,13 @@
  * proxies and write to simulated volumes. A load makes some of these take one unit of time, and latencies are in that
  * unit. The table has the medians of the rounds, and every answer is checked.
  *
+ *     Loads       What takes a unit                          Least units for a post
+ *     disk…       A write                                    2
+ *     farDisk…    A write, and a round trip of replicas      3
+ *     zones…      Both, and the client's round trip          4
+ *     the others  A round trip of replicas                   1
+ *
+ * A call counts from when it was due. Timers have steps of 1 ms, so a unit of 2 ms is only good for comparing builds.
  * Needs a free core, and 4 GB in the temporary folder for each build.
  *
  * Usage: node scripts/bench.mjs latency [--rounds=3] [--unit-ms=40] [--rate=200] [--seconds=3] [--loads=PATTERN]

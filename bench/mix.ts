@@ -14,6 +14,7 @@
  *
  * --cold     The loads with that phase: three by default, because a restart takes seconds. "." is all but the embedded.
  * --iops     The replicas use simulated volumes with this limit, on which a write takes 1 ms. Only those count writes.
+ *            They take I/Os of up to 256 KiB in parallel, through the portable backend, and flush nothing to the disk.
  * --against  A built checkout, an installed package, or an archive of test/releases. The builds take turns. The ratio is
  *            this one's rate over the other's, as the median of the rounds' ratios.
  * --minutes  Posts at most --rate entries a second to 100 books through one client, with small caches, and prints each
