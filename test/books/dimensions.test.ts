@@ -150,3 +150,17 @@ test("a wrong dimension is refused", async () => {
     expect(await outcome(options), JSON.stringify(options)).toBe("malformed");
   expect(await outcome({ match: "loans:*:principle" })).toBe("unknown_account");
 });
+
+test.each([
+  ["principal", "try loans:*:principal"],
+  ["loans:*:principle", "try loans:*:principal"],
+  ["Loans:Interest", "try loans:*:interest"],
+  ["bnak", "try bank"],
+  ["счёт", "write the name from its first part, with * for any one part"],
+])("the match %s fits nothing, and its refusal says: %s", async (match, remedy) => {
+  const books = await openLender();
+  const message = `no account of the chart matches ${match}; ${remedy}`;
+  const refusal = { code: "unknown_account", account: match, message };
+  await expect(books.report("income", "USD", { match })).rejects.toMatchObject(refusal);
+  await expect(books.balances("USD", { match }).page()).rejects.toMatchObject(refusal);
+});

@@ -13,6 +13,7 @@ import type { BalanceFilter } from "../types.ts";
 import { askedTags } from "./asked-tags.ts";
 import { BalanceReader, Totals } from "./balance.ts";
 import { namesSource, type Source } from "./lists.ts";
+import { checkMatch } from "./match.ts";
 import { NameTags } from "./name-tags.ts";
 import { selectionOf, selectName } from "./selection.ts";
 import { readTotals } from "./totals.ts";
@@ -41,7 +42,7 @@ export async function balanceSearch(channel: ReadChannel, code: string, filter: 
   const [min, max] = [boundOf("min", filter.min, currency), boundOf("max", filter.max, currency)];
   const wants = (units: bigint): boolean => units >= (min ?? units) && units <= (max ?? units);
   const reader = new BalanceReader(channel, currency, { through, knownAt });
-  await selection.check(channel);
+  await checkMatch(channel, selection);
   const { prefix } = selection;
   const source: Source<Candidate> =
     tags.length > 0

@@ -11,6 +11,7 @@ import { momentText } from "../../protocol/books/texts.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
 import { isUnder } from "../input.ts";
 import { listChanged } from "../reads/cursor.ts";
+import { checkMatch } from "../reads/match.ts";
 import { selectionOf } from "../reads/selection.ts";
 import { checkBranch } from "../reads/totals.ts";
 import type { ReadChannel } from "../transport/channel.ts";
@@ -53,7 +54,7 @@ export async function streamReport(
   let history = (after ?? limit) === undefined ? "" : await channel.historyName();
   await channel.withChart((chart) => chart.currency(code));
   await checkBranch(channel, under);
-  if (match !== undefined) await selectionOf("match", match).check(channel);
+  if (match !== undefined) await checkMatch(channel, selectionOf("match", match));
   checkCursor(question, channel.book, history);
   const assumed = channel.chart!;
   const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt, question.onProgress);
