@@ -50,6 +50,21 @@ export function filterTexts(value?: Dimension): string[] {
   ].filter((text) => text !== undefined);
 }
 
+/** For a report without rows, which would hide a misspelt tag or the wrong kind of filter. */
+export function missingTagText(): string | undefined {
+  const { accountTag, tag } = dimensionFields();
+  if (accountTag && tag)
+    return (
+      `Nothing in this report has ${accountTag} on its account and ${tag} on its entry; ` +
+      "check the spelling, or try one of the two filters alone."
+    );
+  if (accountTag)
+    return `No account in this report has ${accountTag}; check the spelling, or use “Only entries tagged”.`;
+  if (tag)
+    return `No entry in this report has ${tag}; check the spelling, or use “Only accounts tagged”.`;
+  return undefined;
+}
+
 /** A `*` is any one part, and a pattern includes the names below it. */
 export function matches(pattern: string, name: string): boolean {
   const parts = name.split(":");

@@ -58,13 +58,20 @@ const failures: Readonly<Record<number, string>> = {
   503: "The ledger is unavailable",
 };
 
+/** The console cannot change the chart, so it does not pass on that advice. */
+const messageOf = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error)).replace(
+    /add it or a pattern with PUT chart$/,
+    "check the spelling",
+  );
+
 export function Failure({ error, retry }: Load<unknown>) {
   return (
     <div class="notice failure" role="alert">
       <strong>
         {(error instanceof Problem && failures[error.status]) || "This cannot be shown"}
       </strong>
-      <p>{capital(error instanceof Error ? error.message : String(error))}</p>
+      <p>{capital(messageOf(error))}</p>
       {error === silence ? (
         <Pending />
       ) : (

@@ -4,8 +4,8 @@
  */
 import { useState } from "preact/hooks";
 import type { NamedAccount, Page, Tags } from "../api.ts";
-import type { Book } from "../book.ts";
-import { dimensionFields, dividingTag, hasDimensions } from "../dimensions.ts";
+import { type Book, depthOf } from "../book.ts";
+import { dimensionFields, dividingTag, hasDimensions, matches } from "../dimensions.ts";
 import { useLoad } from "../load.ts";
 import { changed, go, here } from "../place.ts";
 import { submitted } from "./toolbar.tsx";
@@ -18,6 +18,19 @@ const divisions = ["byAccountTag", "byTag"] as const;
 const sorted = (texts: string[]): string[] => [...new Set(texts)].sort();
 const pairsOf = (items: readonly { tags?: Tags | null | undefined }[] = []) =>
   items.flatMap(({ tags }) => Object.entries(tags ?? {}));
+
+/** The chart's patterns, and narrower ones from these names: `loans:7:fees` adds `loans:*:fees` to `loans:*`. */
+function patternsOf({ chart }: Book, names: readonly string[]): string[] {
+  const patterns = Object.keys(chart.accounts);
+  const narrower = patterns
+    .filter((pattern) => pattern.endsWith("*"))
+    .flatMap((pattern) =>
+      names
+        .filter((name) => matches(pattern, name))
+        .map((name) => [pattern, ...name.split(":").slice(depthOf(pattern))].join(":")),
+    );
+  return [...patterns, ...narrower];
+}
 
 function Offering(props: { label: string; name: string; hint: string; offers: string[] }) {
   const { label, name, hint, offers } = props;
@@ -60,7 +73,12 @@ export function Filters({ book }: { book: Book }) {
     go(changed({ ...blank, ...filters, ...(field && { [field]: name || typed }) })),
   );
   const [open, setOpen] = useState(false);
-  const patterns = Object.keys(book.chart.accounts);
+  const patterns = patternsOf(book, [
+    ...(accounts?.items ?? []).map(({ name }) => name),
+    ...(entries?.items ?? []).flatMap(({ lines }) =>
+      lines.flatMap(({ debit, credit }) => [debit, credit]),
+    ),
+  ]);
   const texts = (of: [string, string][]) => of.map((pair) => pair.join("="));
   return (
     <div class="filters">

@@ -11,7 +11,13 @@ import type { Get, Report, Row, Total } from "../api.ts";
 import { type Book, depthOf, typeTitles } from "../book.ts";
 import { pinnedTo } from "../branch.ts";
 import { periodText } from "../days.ts";
-import { type Dimension, dividingTag, filterTexts, valueField } from "../dimensions.ts";
+import {
+  type Dimension,
+  dividingTag,
+  filterTexts,
+  missingTagText,
+  valueField,
+} from "../dimensions.ts";
 import { useLoad } from "../load.ts";
 import { accountLink, Card, Empty, Failure, Pending, Summary } from "./basics.tsx";
 import {
@@ -159,6 +165,8 @@ function movements(book: Book, report: Report) {
 function partsOf(given: Sheet, { report, whole }: List) {
   const sheet = { ...pinnedTo(given, report), measures: given.measuresOf(report) };
   const isEmpty = report.rows.length === 0;
+  // A balance sheet has no rows for the income and expenses that have the tag.
+  const missingTag = unitsOf(report.netIncome) === 0n ? missingTagText() : undefined;
   return {
     above: [
       given.query["match"] && movements(given.book, report),
@@ -168,8 +176,12 @@ function partsOf(given: Sheet, { report, whole }: List) {
     ],
     table: isEmpty ? (
       <Empty title="Nothing to report">
-        No account of this report has an amount in {report.currency}
-        {filterTexts().length > 0 && " that passes the filters"}.
+        {missingTag ?? (
+          <>
+            No account of this report has an amount in {report.currency}
+            {filterTexts().length > 0 && " that passes the filters"}.
+          </>
+        )}
       </Empty>
     ) : (
       accountTable(sheet, given, report)

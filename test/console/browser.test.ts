@@ -461,7 +461,9 @@ test("the form finds what a product earned in a month, and how its principal mov
   await page.getByLabel("Name of the tag").fill("project");
   await show();
   expect(await follow("By month")).toContain("loans web 27.00 27.00 loans No project 70.00 70.00");
-  expect(await download()).toMatch(/^.*\nloans,.*,web,27.00\s+loans,.*,,70.00\s+,total income/);
+  expect(await download()).toMatch(
+    /^.*\nloans,.*,web,true,27.00\s+loans,.*,,false,70.00\s+,total income/,
+  );
 
   await follow("Trial balance");
   await look(390, "light");
@@ -478,6 +480,25 @@ test("the form finds what a product earned in a month, and how its principal mov
   await page.getByLabel("Only entries tagged").fill("project");
   expect(await show()).toContain("must be NAME=VALUE");
   expect(await follow("Clear")).toContain("bank");
+});
+
+test("a filter that finds nothing says what to try", async () => {
+  const books = await fillLender("misled");
+  await books.post("cash", { lines: lines("bank", "wallets:ada:cash", "1 USD") });
+  expect(await open("income?book=misled&tag=product=car")).toContain(
+    "No entry in this report has product=car; check the spelling, or use “Only accounts tagged”.",
+  );
+  expect(await open("income?book=misled&accountTag=product=cars")).toContain(
+    "No account in this report has product=cars; check the spelling, or use “Only entries tagged”.",
+  );
+  expect(await open("income?book=misled&match=principal")).toContain(
+    "No account of the chart matches principal; try loans:*:principal",
+  );
+  for (const offer of ["loans:*:principal", "wallets:*", "wallets:*:cash"])
+    await page.locator(`#offers-match [value="${offer}"]`).waitFor({ state: "attached" });
+  expect(await open("account?book=misled&name=principal")).toContain(
+    "The chart has no account principal; check the spelling",
+  );
 });
 
 test("the entries behind a filtered figure obey its filters, with the tags of its moment", async () => {

@@ -113,6 +113,33 @@ test("a table says which part of the book it shows", async () => {
   expect(filtered.out).toContain("Only accounts with c=3.\nOnly entries with a=1 and b=2.\n");
 });
 
+test.each(["table", "csv", "json"])(
+  "an empty %s report names the other tag filter",
+  async (format) => {
+    const noteOf = async (words: string) => {
+      const { code, out, error } = await command(`${words} --format=${format}`);
+      expect(code).toBe(0);
+      expect(out).not.toContain("spelling");
+      return error;
+    };
+    expect(await noteOf("income --tag=product=car")).toMatch(
+      /no entry .* product=car; .* --account-tag /,
+    );
+    expect(await noteOf("income --account-tag=product=cars")).toMatch(
+      /no account .* product=cars; .* --tag /,
+    );
+    expect(await noteOf("income --account-tag=product=car --tag=a=1")).toMatch(
+      /nothing .* product=car .* a=1 /,
+    );
+    expect(await noteOf("income --account-tag=product=car")).toBe("");
+    expect(await noteOf("income --through=2020-01-01")).toBe("");
+    // The tag is on income, for which a balance sheet has no row.
+    expect(await noteOf("balance-sheet --account-tag=product=car --match=loans:*:interest")).toBe(
+      "",
+    );
+  },
+);
+
 test("two divisions and malformed tags are refused by their names", async () => {
   const { api } = await startGateway(port);
   for (const [query, message] of [

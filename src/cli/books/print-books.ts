@@ -18,7 +18,14 @@ import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { accountSheet, plainAmount, printScan } from "./find.ts";
 import { type BookRun, periodOf, tagsOf } from "./option-values.ts";
-import { postedIn, reportsIn, reportsText, statementText, withProgress } from "./print-reports.ts";
+import {
+  missingTagText,
+  postedIn,
+  reportsIn,
+  reportsText,
+  statementText,
+  withProgress,
+} from "./print-reports.ts";
 import type { Action } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
 
@@ -45,6 +52,7 @@ export async function printBooks(
     format === "json" ? jsonText(items) : (format === "csv" ? csvText : tableText)(sheet, items);
   const print = <Item>(sheet: sheets.Sheet<Item>, items: sheets.Items<Item>): Promise<void> =>
     write(terminal, textOf(sheet, items));
+  const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
   const { side } = values;
   const period = periodOf(run);
   const at = { through: period.through, knownAt: period.knownAt };
@@ -78,7 +86,6 @@ export async function printBooks(
         throw new CommandError("give --exact or --group, not both.");
       const exact = values.exact || (values.group ? false : undefined);
       const code = await onlyCurrency(books, name!, currencies, exact);
-      const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
       return write(
         terminal,
         statementText(
@@ -128,10 +135,14 @@ export async function printBooks(
         hideZeros: format === "table" && !values.zeros,
         titles: values.titles || undefined,
       };
-      return withProgress(terminal, (watched, quiet) => {
-        const reports = reportsIn(books, action, currencies, { ...options, ...watched });
+      let hint: string | undefined;
+      await withProgress(terminal, (watched, quiet) => {
+        const reports = reportsIn(books, action, currencies, { ...options, ...watched }, () => {
+          hint = missingTagText(options);
+        });
         return write(quiet, reportsText(reports, options, format));
       });
+      if (hint !== undefined) note(oneLine(hint));
     }
   }
 }

@@ -7,6 +7,7 @@ import type {
   Row,
   StatementOptions,
   StatementRow,
+  Tags,
 } from "../../books/index.ts";
 import {
   labelsOf,
@@ -70,15 +71,20 @@ export async function withProgress(
   }
 }
 
-/** One report for each currency that has rows, or else for the first. All show the same moment. */
+/**
+ * One report for each currency that has rows, or else for the first. All show the same moment.
+ * @param onNothing - Is called last, if no currency has a row or any earnings.
+ */
 export async function* reportsIn(
   books: Books,
   kind: ReportKind,
   currencies: readonly string[],
   options: ReportOptions,
+  onNothing?: () => void,
 ): AsyncGenerator<ReportStream> {
   let first: ReportStream | undefined;
   let isEmpty = true;
+  let hasEarnings = false;
   for (const code of currencies) {
     const report = await books.streamReport(kind, code, {
       otherCurrencies: currencies.length === 1,
@@ -86,12 +92,34 @@ export async function* reportsIn(
       knownAt: first?.knownAt ?? options.knownAt,
     });
     first ??= report;
+    hasEarnings ||= unitsOf(report.netIncome) !== 0n;
     const page = await report.pages.next();
     if (page.done) continue;
     isEmpty = false;
     yield { ...report, pages: joined([page.value], report.pages) };
   }
   if (isEmpty && first !== undefined) yield first;
+  if (isEmpty && !hasEarnings) onNothing?.();
+}
+
+const pairsOf = (tags: Tags = {}): string =>
+  Object.entries(tags)
+    .map((pair) => pair.join("="))
+    .join(" and ");
+
+/** For a report without rows, whose zeros would hide a misspelt tag or the wrong kind of filter. */
+export function missingTagText({ accountTags, tags }: ReportOptions): string | undefined {
+  const [ofAccounts, ofEntries] = [pairsOf(accountTags), pairsOf(tags)];
+  if (ofAccounts && ofEntries)
+    return (
+      `nothing in this report has ${ofAccounts} on its account and ${ofEntries} on its entry; ` +
+      "check the spelling, or try --account-tag or --tag alone."
+    );
+  if (ofAccounts)
+    return `no account in this report has ${ofAccounts}; check the spelling, or use --tag for a tag of entries.`;
+  if (ofEntries)
+    return `no entry in this report has ${ofEntries}; check the spelling, or use --account-tag for a tag of accounts.`;
+  return undefined;
 }
 
 export async function* postedIn(books: Books, codes: readonly string[], options: ReportOptions) {
@@ -140,8 +168,8 @@ function* filterLines({
 }: ReportOptions): Generator<string> {
   if (match !== undefined) yield `Only accounts that match ${match}.`;
   for (const [what, wanted] of Object.entries({ accounts: accountTags, entries: tags })) {
-    const pairs = Object.entries(wanted).map((pair) => pair.join("="));
-    if (pairs.length > 0) yield `Only ${what} with ${pairs.join(" and ")}.`;
+    const pairs = pairsOf(wanted);
+    if (pairs) yield `Only ${what} with ${pairs}.`;
   }
   if (by?.tag !== undefined) yield `Divided by the tag ${by.tag} of entries.`;
   if (by?.accountTag !== undefined) yield `Divided by the tag ${by.accountTag} of accounts.`;
