@@ -69,8 +69,8 @@ async function check(file: string, cluster: bigint, mistakes: number): Promise<v
       const { lines } = (await books.entry(`entry-${number}`))!;
       expect(lines[0]!.credit).toBe(`wallets:${number % wallets}`);
     }
-    const found = await Array.fromAsync(books.statement("wallets:7", "USD"));
-    expect(found).toHaveLength(entries / wallets);
+    const { items } = await books.statement("wallets:7", "USD").page({ limit: 10_000 });
+    expect(items).toHaveLength(entries / wallets);
   });
 }
 
