@@ -99,7 +99,8 @@ test(
     run("undo", `--from=${at("backup")}`, `--without=${at("mistakes")}`, at("undone"));
     await check(at("undone"), 0n, 0);
 
-    run("resize", `--from=${file}`, "--cluster=9", at("resized"));
+    // From a data file, it would copy all 8 TiB.
+    run("resize", `--from=${at("backup")}`, "--accept-loss", "--cluster=9", at("resized"));
     await check(at("resized"), 9n, 1);
     run("backup", "verify", at("backup"));
   },
