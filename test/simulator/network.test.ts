@@ -97,6 +97,26 @@ test("a clogged link delivers late", () => {
   expect(world.times[0]).toBeGreaterThanOrEqual(50_000);
 });
 
+test("a link is backlogged after its clog was ended, until the held messages have arrived", () => {
+  const world = new World({});
+  const { network } = world;
+  network.clog(0, 1, 50_000);
+  network.clog(0, 2, 50_000);
+  world.send(1);
+  network.unclog();
+  const links = [
+    network.isBacklogged(0, 1),
+    network.isBacklogged(1, 0),
+    network.isBacklogged(0, 2),
+  ];
+  expect(links).toEqual([true, false, false]);
+  world.send(2);
+  world.settle();
+  expect(Math.min(...world.times)).toBeGreaterThanOrEqual(50_000);
+  world.send(3);
+  expect(network.isBacklogged(0, 1)).toBe(false);
+});
+
 test("a broken connection loses what was on its way in both directions", () => {
   const world = new World({});
   world.send(1);

@@ -97,6 +97,8 @@ export class Network {
   private readonly links: number;
   private readonly cut: Uint8Array;
   private readonly cloggedUntil: Float64Array;
+  /** When the clogs that `unclog` has ended would have ended by themselves. */
+  private readonly heldUntil: Float64Array;
   private readonly lastArrival: Float64Array;
   private readonly onWay: Int32Array;
   private readonly epochs: Int32Array;
@@ -111,6 +113,7 @@ export class Network {
     this.links = ends * ends;
     this.cut = new Uint8Array(this.links);
     this.cloggedUntil = new Float64Array(this.links);
+    this.heldUntil = new Float64Array(this.links);
     this.lastArrival = new Float64Array(this.links);
     this.onWay = new Int32Array(this.links);
     this.epochs = new Int32Array(this.links);
@@ -283,9 +286,16 @@ export class Network {
     this.cloggedUntil[link] = Math.max(this.cloggedUntil[link]!, untilUs);
   }
 
+  /** Messages that were held back stay in flight and arrive late, as after any clog. */
   unclog(): void {
+    this.heldUntil.set(this.cloggedUntil);
     this.cloggedUntil.fill(0);
-    // Messages that were held back stay in flight and arrive late, as after any clog.
+  }
+
+  /** Whether new messages still wait behind those that a clog held back before `unclog`. */
+  isBacklogged(from: number, to: number): boolean {
+    const link = from * this.ends + to;
+    return Math.min(this.heldUntil[link]!, this.lastArrival[link]!) > this.queue.nowUs;
   }
 
   /** The receiver has put off its packets until this time, and can take them now after all. */

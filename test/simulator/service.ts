@@ -47,7 +47,7 @@ export class Service {
     const core = coreIndexes.map((index) => world.places[index]!).filter(({ standby }) => !standby);
     const isExcused = core.filter((place) => this.worksOnItself(place)).length > 0;
     if (this.serves()) this.outageUs = 0;
-    else if (!isExcused) this.outageUs += elapsedUs;
+    else if (!isExcused && this.isConnected(core)) this.outageUs += elapsedUs;
     const limitUs = this.limitUs(core);
     if (this.outageUs <= limitUs) return;
     const names = core.map(({ name }) => name).join(", ");
@@ -65,6 +65,13 @@ export class Service {
     });
     const hasQuorum = 1 + following.length >= quorumsFor(world.replicaCount).replication;
     return hasQuorum && primary.progress.ticksStuck === 0 && !primary.progress.isSilent;
+  }
+
+  /** The promise is for a connected quorum. A core with a replica to spare must serve despite one blocked link. */
+  private isConnected(core: readonly Place[]): boolean {
+    const { network, replicaCount } = this.world;
+    if (core.length > quorumsFor(replicaCount).viewChange) return true;
+    return !core.some((from) => core.some((to) => network.isBacklogged(from.index, to.index)));
   }
 
   private worksOnItself(place: Place): boolean {
