@@ -63,7 +63,7 @@ test("the bundled jobs report what this process does, and stacks name the source
   const simulate = (jobs: number) => {
     const seeds = [
       "--seeds=2",
-      "--first-seed=5",
+      "--first-seed=6",
       "--replicas=1",
       "--without=night,books",
       "--json",
