@@ -145,11 +145,14 @@ export function toUnits(amount: Money, decimals: number): bigint {
 export type Rounding = "half-even" | "half-up" | "half-down" | "up" | "down" | "ceiling" | "floor";
 
 export interface MultiplyOptions<Code extends string = string> {
-  /** It has no default, because a contract or a law decides it. */
+  /** Required, because a contract or a law decides it. */
   rounding: Rounding;
-  /** Of the result, if the rate converts the amount. */
+  /** The result's currency, if the rate is an exchange rate. */
   currency?: Code | undefined;
-  /** Of the result, 0 to 40. By default the currency's in ISO 4217, or the amount's if it has more and is not converted. */
+  /**
+   * The result's decimals, 0 to 40. Default: those of its currency in ISO 4217. An amount with more keeps them, unless
+   * it is converted.
+   */
   decimals?: number | undefined;
 }
 
@@ -189,7 +192,7 @@ function fractionOf(rate: unknown): [factor: bigint, divisor: bigint] {
 
 /**
  * The exact product, rounded once: `multiply("49.99 USD", "0.19", { rounding: "half-up" })` is `"9.50 USD"`.
- * @param rate - A decimal such as `"0.19"`, or a fraction of two such as `"0.05/365"`. It may be negative.
+ * @param rate - A decimal such as `"0.19"`, or a fraction such as `"0.05/365"`. It may be negative.
  * @throws {Refused} if it would have to round a currency such as `"1.5 BTC"`, whose decimals it cannot know.
  */
 export function multiply<M extends Money, Code extends string = never>(
@@ -232,9 +235,9 @@ export function multiply<M extends Money, Code extends string = never>(
 }
 
 /**
- * Divides an amount in proportion to the weights, so that the parts add up to it exactly. Units that are left over go to
- * the largest remainders, and among equal ones to the first.
- * @param decimals - Of the parts. By default the currency's in ISO 4217, or the amount's if it has more.
+ * Divides an amount in proportion to the weights, so that the parts add up to it exactly. Leftover cents go to the
+ * parts that rounding has cut most, and in a tie to the first.
+ * @param decimals - The decimals of the parts. By default the currency's in ISO 4217, or the amount's if it has more.
  * @throws {Refused} if it would have to round a currency such as `"1.5 BTC"`, whose decimals it cannot know.
  */
 export function split<W extends readonly number[] | [], M extends Money = Money>(

@@ -34,23 +34,23 @@ export * from "./arithmetic.ts";
 export type { ChartNames, NamesAtDepth, NamesOf } from "./charts/chart-names.ts";
 export * from "./types.ts";
 
-/** The options of `openLedger` apply where `openBooks` opens the ledger itself. */
+/** The `LedgerOptions` are only for a path or `":memory:"`. */
 export interface OpenBooksOptions<
   Pattern extends string | number = string,
   Code extends string = string,
 > extends BooksOptions,
     LedgerOptions {
-  /** It is given to `define`, and its names and currencies become the types of the books. */
+  /** `openBooks` calls `define` with it. TypeScript then checks names and currencies against it. */
   chart?: NullableChart<Pattern, Code> | undefined;
   /**
-   * By default, a `null` that would widen a call, such as `hold: null`, is refused as `malformed`. With `false`, it leaves
-   * its field unset. That never applies to `lines`, `book`, or a filter's `account`, `under` and `match`.
+   * By default, a `null` that would make a call move or show more, such as `hold: null`, is refused as `malformed`.
+   * With `false`, it counts as absent, except in `lines`, `book`, `account`, `under` and `match`.
    */
   strict?: boolean | undefined;
 }
 
 /**
- * Opens a book of a ledger. A new book needs a `chart`, or begins with `define`. Books of the same file share one ledger.
+ * Opens a book of a ledger. For a new book, pass a `chart` or call `define`.
  * @param where - The path of a data file, which is created if needed; `":memory:"`, which is a new ledger each time; or
  *   what `createClient` or `openLedger` of this package returned.
  */

@@ -8,8 +8,8 @@ import type { NewSettings } from "../protocol/books/chart.ts";
 import type { Expectation, Names, NewEntry, NewLine } from "../protocol/books/values.ts";
 
 /**
- * `T`, in which each optional field may also be `null`, unless its absence means "all". A `null` that would widen a call
- * needs `strict: false`.
+ * `T`, in which optional fields also take `null`, except `book`, `account`, `under` and `match`. A `null` that would
+ * make a call move or show more is refused, unless `openBooks` got `strict: false`.
  */
 export type Nullable<T> = {
   [Field in keyof T]:
@@ -21,7 +21,7 @@ export type Nullable<T> = {
           : never);
 };
 
-/** A `NewEntry` in which `null` leaves a field or tag unset. Only in `data` is it a value. */
+/** A `NewEntry` in which `null` leaves a field or tag unset. The exception is `data: null`, which is stored. */
 export interface NullableEntry<N extends Names = Names>
   extends Nullable<Omit<NewEntry<N>, "lines" | "expect" | "hold" | "tags">> {
   lines?: readonly Nullable<NewLine<N>>[];

@@ -74,9 +74,9 @@ export class RequestError extends Error {
   override readonly name = "RequestError";
   /** Stable. Compare this, not the message. */
   readonly code: ErrorCodes;
-  /** Whether the call's events may have been executed. */
+  /** Whether the call may have changed the ledger. */
   readonly outcome: Outcome;
-  /** Set if the cluster has said why it did not answer before the call timed out or was aborted. */
+  /** After a timeout or abort: why the cluster did not answer, if it has said so. */
   declare readonly reason?: Reason;
 
   /** @param detail - Extra information for the code's standard message; not a full sentence. */
@@ -98,10 +98,13 @@ export class RequestError extends Error {
   }
 }
 
-/** What a reader of the feed or of a list has seen may no longer be in the ledger. Retrying does not help. */
+/**
+ * The cursor is from before a restore, or from another ledger, so what you have read may be gone. Retrying does not
+ * help.
+ */
 export class HistoryChanged extends RequestError {
   constructor(
-    /** The same position in the new history, if that has the same events up to there. */
+    /** A cursor to continue with. It is set if the ledger still has every event that you have read. */
     readonly resume?: string,
     advice = "read the feed from its beginning",
   ) {

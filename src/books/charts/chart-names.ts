@@ -21,7 +21,7 @@ type Above<Pattern extends string> = Pattern extends `${infer First}:${infer Res
 /** Keys as text, since a chart may number its accounts. Any string if they are unknown, or there are none. */
 type Spelled<Key extends string | number> = [Key] extends [never] ? string : `${Key}`;
 
-/** The `Names` of a chart with these names and patterns, and these currencies. `NamesOf` finds both in a chart. */
+/** The `Names` for the given account patterns and currencies. `NamesOf` derives them from a chart. */
 export interface ChartNames<Pattern extends string | number, Code extends string> {
   account: Filled<Spelled<Pattern>>;
   group: Filled<Spelled<Pattern> | Above<Spelled<Pattern>>>;

@@ -35,25 +35,25 @@ export interface ReportOptions<N extends Names = Names> extends Period {
   under?: GroupName<N>;
   /** Only the accounts of this name or pattern, such as `"loans:*:principal"`, and those below them. */
   match?: NamePattern<N>;
-  /** Only accounts with all of these tags at `knownAt`. One that lacks a tag takes it from the nearest name above. */
+  /** Only accounts with all of these tags, their own or inherited from a name above. */
   accountTags?: Tags | undefined;
-  /** Only entries with all of these tags. A reversal or settlement that lacks one takes it from the entry that it follows. */
+  /** Only entries with all of these tags. Reversals and settlements inherit their original's tags. */
   tags?: Tags | undefined;
-  /** Divides each row by this tag of entries or of accounts. Tags are inherited as in `tags` and `accountTags`. */
+  /** Splits each row by the values of this tag of entries or of accounts. */
   by?: { tag: string; accountTag?: never } | { accountTag: string; tag?: never } | undefined;
-  /** Sums all names with the same first so many parts. */
+  /** Cuts names to this many parts, and adds up equal ones. */
   depth?: number | undefined;
   /** Divides the period into up to 120 columns. Quarters and years are fiscal. Default period: the fiscal year so far. */
   columns?: "month" | "quarter" | "year" | undefined;
-  /** Puts the same days of the year before beside each column, or beside the whole period. */
+  /** Follows each column, or the whole period, with the same days a year earlier. */
   previousYear?: boolean | undefined;
   /** Leaves out entries with any of these tags, and their reversals: `{ closing: ["2023", "2024"] }`. Up to 100 values. */
   excludeTags?: Record<string, string | readonly string[]> | undefined;
   /** Leaves out the rows whose amounts are all zero. A trial balance keeps those with debits or credits. */
   hideZeros?: boolean | undefined;
-  /** Each title takes a lookup. Default: true for up to 10,000 rows. */
+  /** Adds each row's `title`, at one lookup per row. Default: true for up to 10,000 rows. */
   titles?: boolean | undefined;
-  /** False saves a read for each other currency of the chart. */
+  /** `false` omits `otherCurrencies` from the result, and saves a read per currency. */
   otherCurrencies?: boolean | undefined;
   /** Stops the work. The call then rejects with the signal's reason. */
   signal?: AbortSignal | undefined;
@@ -82,7 +82,7 @@ export interface Total<N extends Names = Names> {
 
 export interface Row<N extends Names = Names> extends Total<N> {
   account: AccountName<N>;
-  /** The present one, whatever `knownAt` is. */
+  /** The account's present title, even with an earlier `knownAt`. */
   title?: string;
   /** Only with `by`: the tag's value, or `null` for what has no such tag. */
   dimension?: string | null;
@@ -104,7 +104,7 @@ export interface ReportColumn<N extends Names = Names> extends Earnings<N> {
   label: string;
   from: Day;
   through: Day;
-  /** It is the year before the column to its left. */
+  /** This column shows the days of the previous column, a year earlier. */
   previousYear?: boolean;
 }
 
@@ -112,21 +112,23 @@ export interface ReportColumn<N extends Names = Names> extends Earnings<N> {
 export interface ReportSummary<N extends Names = Names> extends Earnings<N> {
   kind: ReportKind;
   currency: CurrencyCode<N>;
-  /** Absent where the period is open. */
+  /** Absent if the period has no first day. */
   from?: Day;
   through?: Day;
   /**
-   * Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. Unless you chose it, it is a
-   * whole microsecond. A `Date` is too coarse for it.
+   * The moment that the report shows. Pass it as `knownAt` to get the same report again. Store it as text, because a
+   * `Date` loses its microseconds.
    */
   knownAt: Moment;
   /** With `columns` or `previousYear`. */
   columns?: ReportColumn<N>[];
   /** One for each type that the report covers. */
   totals: Total<N>[];
-  /** Those in which its accounts have postings too: within the period of an income statement, else up to its end. */
+  /**
+   * Further currencies in which these accounts have postings. An income statement counts only those within its period.
+   */
   otherCurrencies?: CurrencyCode<N>[];
-  /** With `excludeTags`: the entries up to the period's end that were left out. */
+  /** With `excludeTags`: the number of entries left out, up to the period's end. */
   excludedEntries?: number;
 }
 
@@ -137,7 +139,7 @@ export interface ReportRest {
 }
 
 export interface Report<N extends Names = Names> extends ReportSummary<N>, ReportRest {
-  /** By name. An account without a balance or a movement has no row. */
+  /** Sorted by name. An account without a balance or a movement has no row. */
   rows: Row<N>[];
 }
 
@@ -150,13 +152,16 @@ export interface ReportStream<N extends Names = Names> extends ReportSummary<N> 
 
 export interface StatementOptions extends OrderedPeriod {
   /**
-   * True: only this account. False: the group of this name and all below it. Default: the group, as in `balance`,
-   * unless its only account in the currency is this one.
+   * `true` lists only this account, and `false` also those below it. By default they are included, if there are any in
+   * this currency.
    */
   exact?: boolean | undefined;
-  /** The side that counts as positive. Default: that of the accounts. If they may have both: that in `shared`, or of the name's type, or else it is required. */
+  /** The side that counts as positive, with the same default as in `BalanceOptions`. */
   side?: Side | undefined;
-  /** For a single account, they take a lookup for each row. Default: only for a group. */
+  /**
+   * Adds `counterAccounts` to each row. For a single account, that costs a lookup per row. Default: true only for a
+   * group.
+   */
   counterAccounts?: boolean | undefined;
 }
 
@@ -170,15 +175,15 @@ export interface StatementRow<N extends Names = Names> {
   balance: Money<N>;
   /** Only for a group: its accounts that the entry posted to. */
   accounts?: AccountName<N>[];
-  /** The other sides of the lines, without the group's own accounts. */
+  /** The accounts on the other side of the lines, except the group's own. */
   counterAccounts?: AccountName<N>[];
 }
 
-/** Of the statement's whole period. */
+/** The totals of the statement's whole period. */
 export interface StatementSummary<N extends Names = Names> {
-  /** False for a group. */
+  /** True for a single account, false for a group. */
   exact: boolean;
-  /** The side that counts as positive, as in `balance`. Absent for a group without accounts, unless it was stated. */
+  /** The side that counts as positive. An empty group may have none. */
   side?: Side;
   knownAt: Moment;
   /** The balance before the period. */
@@ -214,7 +219,7 @@ export interface Posting<N extends Names = Names> {
   amount: Money<N>;
   /** The account on the line's other side. */
   counterAccount: AccountName<N>;
-  /** Of the line. */
+  /** The line's memo. */
   memo?: string;
 }
 

@@ -12,10 +12,16 @@ import { SharedRules } from "./shared.ts";
 import type { Side } from "./values.ts";
 import { allocateWords, WordWriter } from "./words.ts";
 
-/** A decimal number such as `"-20.00"` for all currencies, or one for each. In a chart, `"*"` is for those added later. */
+/**
+ * A limit for all currencies, such as `"-20.00"`, or by currency, such as `{ USD: "-20.00" }`. In a chart, the key
+ * `"*"` stands for currencies that are added later.
+ */
 export type Limit = string | Record<string, string> | null;
 
-/** In a limit by currency, `null` removes that currency's, and `"*"` is for the others and for those added later. */
+/**
+ * A change to a `Limit`. `{ USD: null }` removes the limit in USD. The key `"*"` stands for all other currencies,
+ * including later ones.
+ */
 export type LimitPart = string | Record<string, string | null> | null;
 
 export interface Limits {
@@ -25,24 +31,30 @@ export interface Limits {
   max?: LimitPart | undefined;
 }
 
-/** What the chart says about a name or pattern. With `inherit`, an absent limit is the wider pattern's, and `null` is none. */
+/**
+ * The type and limits of a name or pattern. With `inherit`, an omitted limit comes from a wider pattern. `null` means
+ * no limit.
+ */
 export interface Rule extends Limits {
   type: AccountType;
 }
 
 /** Limits on the sum of a name and all accounts below it. */
 export interface SharedLimits {
-  /** The least available balance of the branch: what is posted, less what holds may still take. */
+  /** The least available sum: what is posted, less what is held. */
   min?: LimitPart | undefined;
-  /** Its greatest balance, counting what holds may still add. */
+  /** The greatest sum, counting what holds may still add. */
   max?: LimitPart | undefined;
 }
 
-/** What the chart says about each branch that a pattern matches. An absent limit is the wider pattern's, and `null` is none. */
+/**
+ * The shared limits of each name that a pattern matches. An omitted limit comes from a wider pattern. `null` means no
+ * limit.
+ */
 export interface SharedRule extends SharedLimits {
   /** The side that counts as positive. It never changes. */
   side: Side;
-  /** Set by `define` while it counts the older accounts. Until then, the pattern has no limits. */
+  /** Set while `define` adds up the existing accounts of a new pattern. Its limits apply only afterwards. */
   counting?: boolean | undefined;
 }
 
@@ -52,19 +64,22 @@ export interface Chart {
   zone: string;
   /** The decimals of each currency or unit. */
   currencies: Record<string, number>;
-  /** By name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
+  /** The rules by name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
   accounts: Record<string, Rule>;
-  /** Limits that a name shares with all accounts below it. Here, each `*` stands for exactly one part. */
+  /** Limits on the sum of a name and all accounts below it. Here, each `*` stands for exactly one part. */
   shared?: Record<string, SharedRule> | undefined;
-  /** A name or pattern has the limits of the wider patterns of its type, unless it states its own or `null`. */
+  /** A rule without a limit takes that of a wider pattern of the same type. */
   inherit?: boolean | undefined;
   /** The month and day on which a fiscal year begins, such as `"04-01"`. Default `"01-01"`. Only reports use it. */
   fiscalYearStart?: string | undefined;
-  /** A whole number from 1. Once the book has it, `define` ignores a chart with a lower one. */
+  /** A whole number from 1. `define` ignores a chart whose revision is below the book's. */
   revision?: number | undefined;
 }
 
-/** What `update` sets for one name. Its limits replace the chart's for its own account, and also bind its branch. */
+/**
+ * What `update` sets for one name. `min` and `max` replace the chart's limits for that account, and also limit its sum
+ * with all accounts below it.
+ */
 export interface Settings {
   /** The least available balance: what is posted, less what is held. */
   min?: Limit | undefined;
@@ -78,20 +93,20 @@ export interface Settings {
   frozen?: boolean | undefined;
   /** A second freeze of the name and all below it, which is set and lifted apart from `frozen`. */
   frozenBelow?: boolean | undefined;
-  /** For a name that the chart's `shared` matches: the limits of its whole branch. `null` returns to the chart's. */
+  /** For a name that the chart's `shared` matches: its own shared limits. `null` resets them to the chart's. */
   shared?: SharedLimits | null | undefined;
 }
 
-/** The settings that cover the name's branch, unless they are `exact`. */
+/** The settings that also cover the accounts below a name, unless `update` got `exact`. */
 export type BranchField = "frozen" | "min" | "max";
 
-/** What a call of `update` gives. */
+/** The settings that you pass to `update`. */
 export interface NewSettings extends Omit<Settings, "min" | "max">, Limits {
   /** As `account` returned it. If the settings differ by now, the call fails with `version_changed`. */
   version?: string | undefined;
   /** With `true`, the `frozen`, `min` and `max` of this call bind only the name's own account. A list names some of them. */
   exact?: boolean | readonly BranchField[] | undefined;
-  /** As the settings of a record or event have it. Without `exact`, the fields that it lacks bind only the own account. */
+  /** Lets you pass back the `StoredSettings` of a record. `exact` overrides it. */
   branch?: StoredSettings["branch"];
 }
 

@@ -37,7 +37,7 @@ export class Refused extends Error {
   override readonly name = "Refused";
   /** Stable. Compare this, not the message. */
   readonly code: RefusalCode;
-  /** The position in the entry's `lines`, from 0. */
+  /** The index of the refused line in `lines`. */
   declare readonly line?: number;
   /** The account that caused the refusal, where known. */
   declare readonly account?: string;

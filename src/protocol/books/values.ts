@@ -2,8 +2,8 @@
 import type { Chart, StoredSettings } from "./chart.ts";
 
 /**
- * What the compiler knows about the names and amounts of a book. This is the default, in which all are plain strings.
- * `NamesOf` gives those of a chart. Every type with the parameter `N` takes either.
+ * The types of a book's names and amounts, which other types take as `N`. By default all are strings. `NamesOf` narrows
+ * them to a chart.
  */
 export interface Names {
   account: string;
@@ -21,7 +21,7 @@ export type GroupName<N extends Names = Names> = N["group"];
 export type NamePattern<N extends Names = Names> = N["pattern"];
 /** `"USD"`. */
 export type CurrencyCode<N extends Names = Names> = N["currency"];
-/** `"12.50 USD"`. Answers have exactly the currency's decimals. Requests may have fewer, or more that are all zeros. */
+/** `"12.50 USD"`. Results have exactly the currency's decimals. Arguments may have fewer, or extra zeros. */
 export type Money<N extends Names = Names> = N["money"];
 /** `"2026-11-30"`, in the chart's zone. */
 export type Day = string;
@@ -45,28 +45,30 @@ export interface Line<N extends Names = Names> {
 }
 
 /**
- * A line whose amount may depend on a balance. The ledger works it out, line by line, so callers
- * never conflict. Results show the plain amount that it got, which may be zero. Not in a reversal or a part of a hold.
+ * A line as you give it to `post`. With `upTo`, the ledger works out the amount from a balance as it books the entry.
+ * Results show that amount, which may be zero. Reversals and partial hold actions need fixed amounts.
  */
 export interface NewLine<N extends Names = Names> extends Line<N> {
   /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
   amount: Money<N> | "rest" | `all ${CurrencyCode<N>}`;
   /**
-   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`, both alone and
-   * with the accounts below it. It may also be a branch above that account: the line then takes no more than both have.
+   * The account that pays: the line's debit or credit account, or a group above it. The line takes no more than is
+   * available, both in that account alone and in this name with all accounts below it.
    */
   upTo?: GroupName<N> | undefined;
-  /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
+  /** The balance that `upTo` must keep. Default zero, even if the account's `min` allows an overdraft. */
   floor?: Money<N> | undefined;
-  /** The side of `upTo` that counts as positive. It must be the one that the line lowers. Default: as in a guard. */
+  /**
+   * The side of `upTo` that counts as positive. It must be the one that the line lowers. Default: as in `Expectation`.
+   */
   side?: Side | undefined;
   /** `upTo` counts only the line's own account, and none below it. */
   exact?: boolean | undefined;
 }
 
 /**
- * What an entry does to the hold that it `settles`. The last three are *parts*: the hold keeps its key and deadline, and
- * their lines are differences, each between the same two accounts as a held line.
+ * What an entry does to the hold that it `settles`. With the last three, the hold stays open, with its key and
+ * deadline. Each of their lines needs the same debit and credit as a held line.
  *
  * - `"capture"` posts the lines, or without `lines` all that is left, and ends the hold. Empty `lines` are refused.
  * - `"release"` ends the hold.
@@ -76,27 +78,35 @@ export interface NewLine<N extends Names = Names> extends Line<N> {
  */
 export type HoldAction = "capture" | "release" | "capture-part" | "release-part" | "increase";
 
-/** Settings of one account that do not refuse this entry. `"frozen"` also passes the freeze of a name above it. */
+/** Lets an entry ignore the limits or the freeze of one account, and of the names above it. */
 export interface Force<N extends Names = Names> {
   account: AccountName<N>;
-  /** `"limits"` passes the account's `min` and `max`, and `"frozen"` a freeze. */
+  /** What to ignore. `"limits"` means `min` and `max`. */
   past: ("limits" | "frozen")[];
 }
 
-/** A condition on what `balance` shows for a name. It covers up to 48 accounts, or a shared branch of any size. */
+/**
+ * A condition on the balance of a name and all accounts below it. Those may be at most 48, unless the chart's `shared`
+ * matches the name.
+ */
 export interface Expectation<N extends Names = Names> {
   account: GroupName<N>;
   /** The least balance after the entry, less what open holds may take. */
   min?: Money<N> | undefined;
   /** The greatest balance after the entry, plus what open holds may add. */
   max?: Money<N> | undefined;
-  /** The side that `min` and `max` count as positive. State it if the branch mixes types. Default: the chart's `shared` side, or as in `balance`. */
+  /**
+   * The side that `min` and `max` count as positive. State it for a group with both debit and credit accounts. Default:
+   * the chart's `shared` side, or as in `balance`.
+   */
   side?: Side | undefined;
-  /** The `version` of its balance before the entry. */
+  /** The `version` that `balance` returned. The entry is refused if it has changed since. */
   version?: Moment | undefined;
-  /** Default: that of its bounds, else of the account's lines, else the one currency of all lines. */
+  /**
+   * The currency to check. Default: that of `min` or `max`, or else of the lines on this account, or else of all lines.
+   */
   currency?: CurrencyCode<N> | undefined;
-  /** Only this account, without those below it, as with the same option of `balance`. */
+  /** Only this account, without those below it. */
   exact?: boolean | undefined;
 }
 
@@ -115,17 +125,20 @@ export interface NewEntry<N extends Names = Names> {
   /** The lines only reserve their amounts, until they are settled or the seconds have passed. */
   hold?: { seconds?: number | undefined } | undefined;
   /**
-   * The key of a hold. `action` says what happens to it. Without `action` the hold ends: it is captured, or released if
-   * `lines` is `[]`, or held anew with `hold`.
+   * The key of the hold to settle. Without `action`, the entry captures it, or releases it if `lines` is `[]`. With
+   * `hold`, it replaces the old hold.
    */
   settles?: string | undefined;
-  /** With `settles`. */
+  /** What happens to the hold in `settles`. */
   action?: HoldAction | undefined;
-  /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
+  /**
+   * The key of the entry to take back. For a part, give `lines` with debit and credit exchanged. Without `lines`, all
+   * that is left is reversed.
+   */
   reverses?: string | undefined;
   /** Conditions on balances. If one does not hold, the entry is refused. */
   expect?: Expectation<N>[] | undefined;
-  /** For what has happened already, such as a chargeback. Needs the right `force`. */
+  /** Ignores limits or freezes, for example for a chargeback. Needs the access right `force`. */
   force?: Force<N>[] | undefined;
 }
 
@@ -164,16 +177,17 @@ export interface Entry<N extends Names = Names> extends NewEntry<N>, Recorded {
   /** The keys of the entries that settle or reverse it. */
   followers: string[];
   state: EntryState;
-  /** Of an open hold: what it still holds of each line. Its memos are as in `reversible`. */
+  /** For an open hold: its lines, each with the amount that is still held. */
   remaining?: Line<N>[];
   /**
-   * Of a posted or partly reversed entry: what can still be reversed of each line, including what bounces have given
-   * back. Debit and credit are the line's. A line has lost its memo if the reversals do not say how much of it came back.
+   * For a posted or partly reversed entry: its lines, each with the amount that can still be reversed. Reversing a
+   * reversal raises that amount again. A line has no `memo` here if it is unknown which of several lines a reversal
+   * took from.
    */
   reversible?: Line<N>[];
 }
 
-/** Positive on the usual side of the name's type. A group without a type has the side of its accounts, or a stated one. */
+/** Debits count as positive for assets and expenses, and credits for the other types, unless you state a `side`. */
 export interface Balance<N extends Names = Names> {
   /** The balance without regard to holds. */
   posted: Money<N>;
@@ -181,11 +195,14 @@ export interface Balance<N extends Names = Names> {
   held: Money<N>;
   /** `posted` less `held`. */
   available: Money<N>;
-  /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`, or with a stated `side`. */
+  /**
+   * What open holds may still add to `posted`. Only `balance()` and `balances()` return it, and for the past only with
+   * a stated `side`.
+   */
   incoming?: Money<N>;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
-  /** The side that counts as positive. Only from `balance()` and `balances()`, and absent for a group without accounts, unless it was stated. */
+  /** The side that counts as positive. Only `balance()` and `balances()` return it. An empty group may have none. */
   side?: Side;
 }
 
@@ -193,36 +210,45 @@ export interface Balance<N extends Names = Names> {
 export interface Posted<N extends Names = Names> extends Entry<N> {
   /** The key had this entry already, and nothing was booked now. */
   replayed: boolean;
-  /** Of the accounts that it moved, right after it was first booked. */
+  /** The balances of the entry's accounts, right after it was first booked. */
   balances: (Balance<N> & { account: AccountName<N> })[];
 }
 
-/** The place of an entry among those that `postMany` has booked all or none. */
+/** The place of an entry among the `size` entries that one atomic `postMany` has booked. */
 export interface ListPlace {
   /** From 0. */
   position: number;
   size: number;
 }
 
-/** What a reversal has left to reverse of an entry that it changed. */
+/** How much of an earlier entry can still be reversed, after the reversal whose record has this. */
 export interface Left<N extends Names = Names> {
   /** The key of that entry. */
   key: string;
-  /** One for each of its lines. */
+  /** The amount for each of that entry's lines. */
   amounts: Money<N>[];
 }
 
-/** One change of a book. `list` is that of an entry, and of the first uses of accounts that precede it. */
+/**
+ * One change of a book. An `account` record is an account's first use in a currency. An `expiry` ends the hold `key`.
+ * Entries of an atomic `postMany` have `list`, and so do the `account` records that they cause.
+ *
+ * In the record of an entry:
+ *
+ * - `entry` is what the caller sent, without defaults.
+ * - `lines` are what the ledger booked, or only reserved if `entry.hold` is set. They are empty for the actions
+ *   `"increase"` and `"release-part"`, which move no money.
+ * - `undone` means that `pacioli undo` has removed the entry. `lines` is then empty, and `entry` has nothing but empty
+ *   `lines` and its `date`, if it had one.
+ * - `left` says how much can still be reversed after a reversal: first of the entry in `entry.reverses`, then of the
+ *   entry which that one reverses, and so on. Simple refunds lack it. It appears after a reversal has itself been
+ *   reversed, or if the original has lines with the same accounts and different memos.
+ */
 export type BookRecord<N extends Names = Names> = Recorded & { list?: ListPlace } & (
     | { type: "chart"; chart: Chart }
     | { type: "lock"; through: Day }
     | { type: "settings"; account: GroupName<N>; settings: StoredSettings }
     | { type: "account"; account: AccountName<N>; currency: CurrencyCode<N> }
-    /**
-     * `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. With `undone`,
-     * an undo has left only its key and date. A reversal has `left` if it is a bounce or deeper, or if its target has items or has had a
-     * bounce: first for its target, then for the entry that the target reverses, and so on.
-     */
     | {
         type: "entry";
         key: string;
