@@ -306,30 +306,63 @@ test.each(["boots", "keeps running"])(
   },
 );
 
-// With the names "real" and "drill" swapped, this schedule loses writes. No process can see which way round it is, so a
-// rule that stops the stray there also stops this quorum.
 test.each(["boots", "keeps running"])(
-  "a replica that was away serves with a real peer, although a stray that %s objects to that peer alone",
+  "a stray that %s forms no quorum with a replica that was away, while a real peer objects to it",
   (how) => {
-    const [cluster, original, informed, ignorant] = served();
+    const [cluster, informed, original, ignorant] = served();
     ignorant.stop();
     const drill = drillOf(cluster, ignorant);
     for (let round = 0; round < 4; round += 1) work(cluster, 3);
-    const { op } = cluster.lastReply!;
-    for (const node of [informed, original]) node.stop();
-    cluster.cutBetween(original.index, ignorant.index);
+    const { commitMin, view } = informed.replica;
+    original.stop();
+    wait(cluster, 4);
+    cluster.cutBetween(informed.index, ignorant.index);
     const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
-    for (const node of [informed, ignorant]) connect(cluster, node);
-    wait(cluster, 10);
-    expect(informed.replica.watch.isStranger(stray.index)).toBe(true);
-    expect(stray.replica.watch.isStranger(informed.index)).toBe(true);
-    // The harness would follow the stray's view.
-    const primary = [informed, ignorant].find(({ replica }) => replica.isNormalPrimary);
-    Object.defineProperty(cluster, "primary", { value: primary });
+    wait(cluster, 3);
+    const votes = votesOf(cluster, stray);
+    connect(cluster, ignorant);
+    wait(cluster, 30);
+    expect(votes).toEqual([]);
+    expect(ignorant.replica.logView).toBeLessThanOrEqual(view);
+    stray.stop();
+    cluster.cut.clear();
     cluster.askTimes(2);
-    expect(cluster.lastReply!.op).toBeGreaterThan(op);
+    expect(cluster.lastReply!.op).toBeGreaterThan(commitMin);
   },
 );
+
+// This is the schedule above with "real" and "drill" swapped. No process can see which way round it is, so a running
+// stray holds up this correct quorum too. One that has booted is not vetted, and so holds up nothing.
+test.each([
+  ["boots", true],
+  ["keeps running", false],
+])("a real peer that alone meets a stray that %s may vote: %s", (how, mayVote) => {
+  const [cluster, original, informed, ignorant] = served();
+  ignorant.stop();
+  const drill = drillOf(cluster, ignorant);
+  for (let round = 0; round < 4; round += 1) work(cluster, 3);
+  const { op } = cluster.lastReply!;
+  for (const node of [informed, original]) node.stop();
+  cluster.cutBetween(original.index, ignorant.index);
+  const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
+  for (const node of [informed, ignorant]) connect(cluster, node);
+  wait(cluster, 10);
+  expect(informed.replica.watch.isStranger(stray.index)).toBe(true);
+  expect(stray.replica.watch.isStranger(informed.index)).toBe(true);
+  expect(informed.replica.watch.isVetted).toBe(mayVote);
+  if (!mayVote) {
+    expect(informed.problems.map(({ text }) => text)).toContainEqual(
+      expect.stringContaining("stop whichever of the two runs on a copy"),
+    );
+    stray.stop();
+    wait(cluster, 10);
+  }
+  // The harness would follow the stray's view.
+  const primary = [informed, ignorant].find(({ replica }) => replica.isNormalPrimary);
+  Object.defineProperty(cluster, "primary", { value: primary });
+  cluster.askTimes(2);
+  expect(cluster.lastReply!.op).toBeGreaterThan(op);
+});
 
 // A stricter test of starts would make this stray reject the informed replica, and then ignore its objection.
 test("a stray that admits the informed replica is refused, although that is cut off from the one that was away", () => {
@@ -370,16 +403,33 @@ test("a stray that reaches one of five replicas does not refuse it", () => {
   expectWhole(cluster, original);
 });
 
-test("a rejected stray that reaches one replica does not hold up its restart", () => {
+test.each([
+  ["has booted", "boots", false],
+  ["also reaches its peer", "keeps running", true],
+])("a rejected stray that %s does not hold up the restart of a replica", (_, how, reachesBoth) => {
   const [cluster, primary, original, restarted] = served();
   const drill = drillOf(cluster);
   for (let round = 0; round < 3; round += 1) work(cluster, 1);
   original.stop();
-  cluster.cutBetween(original.index, primary.index);
-  connect(cluster, strayOf(drill, cluster, original.index, "keeps running"));
+  if (!reachesBoth) cluster.cutBetween(original.index, primary.index);
+  connect(cluster, strayOf(drill, cluster, original.index, how));
   restarted.stop();
   connect(cluster, restarted);
   expect(cluster.until(() => restarted.replica.watch.isVetted, 2)).toBe(true);
+});
+
+test("a replica that a running stray has paused goes on when the original returns", () => {
+  const [cluster, primary, original, reached] = served();
+  const drill = drillOf(cluster);
+  for (let round = 0; round < 3; round += 1) work(cluster, 1);
+  original.stop();
+  wait(cluster, 4);
+  cluster.cutBetween(original.index, primary.index);
+  connect(cluster, strayOf(drill, cluster, original.index, "keeps running"));
+  wait(cluster, 10);
+  expect(reached.replica.watch.isVetted).toBe(false);
+  cluster.cut.clear();
+  expectWhole(cluster, original);
 });
 
 test("two strays of a later restore do not stop a replica that its real peers still reach", () => {

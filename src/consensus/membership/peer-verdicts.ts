@@ -2,8 +2,8 @@
  * Decides whose word on this file counts. A pong says what its sender remembers of this replica. But a stray process, such
  * as a clone from a drill, remembers another file of this replica, and then takes the correct one for the copy.
  *
- * An objection is ignored if this file rejects its sender, or if that sender objects to a whole majority which runs with
- * this file (objectors.ts). Such a process stops by itself (strangers.ts). Any other objection does this:
+ * An objection is ignored if its sender objects to a whole majority which runs with this file (objectors.ts). Such a
+ * process stops by itself (strangers.ts). Otherwise, the objection of a peer that this file admits does this:
  *
  *   This file                         An unvetted peer               A vetted peer
  *   starts                            refuses it                     refuses it
@@ -13,9 +13,12 @@
  * A plain old copy remembers less than its peers know, so it admits its judges. But so does a correct file admit a stray
  * that has got further than its original. No real peer vets that stray.
  *
+ * A vetted peer that this file rejects in turn is a *rival*. Either of the two may be the stray, and a replica that was
+ * away would form a quorum with both. So a rival's objection pauses this file, even at the cost of a correct quorum.
+ *
  * Invariants:
  * - A verdict counts only together with the last ping on the same connection. It waits for the first one.
- * - No verdict of a rejected process refuses, pauses or vets this file.
+ * - No verdict of a rejected process refuses or vets this file.
  * - A refusal waits 1.5 s for the majority's word. It then happens even if the objector has gone.
  * - A paused file behaves like an unvetted one: it trusts no peer, and neither votes nor reports a log.
  */
@@ -77,6 +80,8 @@ export class PeerVerdicts {
   isPaused = false;
   private readonly hearings: Hearing[];
   private readonly objections: (Objection | null)[];
+  /** By replica: the rival that has last objected, and when. */
+  private readonly rivals: ({ readonly tag: number; readonly ticks: number } | null)[];
   /** By replica: the tick at which an admitted peer last approved of this file. For a start, that peer must be vetted. */
   private readonly backedTicks: Float64Array;
   /** The tick at which two peers that approve of this file were last seen to object to each other. */
@@ -91,6 +96,7 @@ export class PeerVerdicts {
     this.objectors = new Objectors(replicaCount);
     this.hearings = Array.from({ length: replicaCount }, () => new Hearing(0));
     this.objections = this.hearings.map(() => null);
+    this.rivals = this.hearings.map(() => null);
     this.backedTicks = new Float64Array(replicaCount).fill(-Infinity);
   }
 
@@ -180,13 +186,16 @@ export class PeerVerdicts {
         return;
       }
       if (isVetted || objections[from]?.tag === tag) objections[from] = null;
+      if (isVetted) this.rivals[from] = null;
       // Two copies that start together must not back each other.
       if (isVetted || start.isVetted) this.backedTicks[from] = ticks;
       if (objections[from] === null) start.onAccepted(from);
     } else if (verdict === "objects") {
       this.objectors.onObjection(from, tag);
       if (!isAdmitted && objections[from] === null) start.onOverruled(from);
-      if (!isAdmitted || cause === Refusal.none) return;
+      if (cause === Refusal.none) return;
+      if (standing === "otherFile" && isVetted) this.rivals[from] = { tag, ticks };
+      if (!isAdmitted) return;
       this.backedTicks[from] = -Infinity;
       // A restart of the objector must not cut a pause short.
       if (start.isVetted && objections[from]?.isVetted && !isVetted) return;
@@ -226,6 +235,12 @@ export class PeerVerdicts {
   private decide(): void {
     let pauses = this.ticks - this.bridgedTicks <= holdTicks;
     for (let from = 0; from < this.objections.length; from += 1) {
+      if (this.yieldsToRival(from)) {
+        if (!this.isPaused && !pauses) this.options.alarm(pauseText(from), "peer_wrong_file");
+        pauses = true;
+        // Peers would remember a vetted start, and then reject its original.
+        this.start.onContested(from);
+      }
       const objection = this.objections[from]!;
       if (objection === null) continue;
       const effect = this.effectOf(from, objection);
@@ -247,6 +262,15 @@ export class PeerVerdicts {
     const resumes = this.isPaused && !pauses && this.start.isVetted;
     this.isPaused = pauses;
     if (resumes) this.options.onVetted();
+  }
+
+  private yieldsToRival(from: number): boolean {
+    const rival = this.rivals[from]!;
+    if (rival === null) return false;
+    if (this.ticks - rival.ticks <= holdTicks && !this.hasMajority(from, rival.tag)) return true;
+    this.rivals[from] = null;
+    if (this.objections[from] === null) this.start.onOverruled(from);
+    return false;
   }
 
   private effectOf(from: number, objection: Objection): "ends" | "delays" | "pauses" | "refuses" {
