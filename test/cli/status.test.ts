@@ -108,7 +108,7 @@ test("the table has each replica's facts, and sentences follow it", () => {
     "      0  10.0.0.0:3001  follower     1  70   20      8  no_primary        2      1.00 ms",
     "      1  10.0.0.1:3001  primary      1  91    0      8  ready             2      1.00 ms",
     "      2  10.0.0.2:3001  follower     1  90    0      8  ready          0, 1      1.00 ms",
-    "release 0.17.9, level max 8, supports 1 to 8",
+    "client protocol 0.17.9, level max 8, supports 1 to 8",
     "each replica: version 0.6.0",
     "10.0.0.0:3001: hears no primary that can commit",
     "10.0.0.0:3001: does not reach replica 1, although this command does; check the network between them,",
@@ -260,9 +260,9 @@ test("each replica shows its level, the highest that it raises to, and those tha
     })),
   );
   expect(text.split("\n").slice(5, 8)).toEqual([
-    "10.0.0.0:3001: release 0.17.9, level max 8, supports 1 to 8",
-    "10.0.0.1:3001: release 0.17.9, level max 8, supports 1 to 9",
-    "10.0.0.2:3001, 10.0.0.3:3001: release 0.17.9, level max 9, supports 1 to 9",
+    "10.0.0.0:3001: client protocol 0.17.9, level max 8, supports 1 to 8",
+    "10.0.0.1:3001: client protocol 0.17.9, level max 8, supports 1 to 9",
+    "10.0.0.2:3001, 10.0.0.3:3001: client protocol 0.17.9, level max 9, supports 1 to 9",
   ]);
   expect(replicas.map(({ level }) => level)).toEqual([8, 8, 8, 9]);
   const shown = replicas.map(({ answer }) => answer!.levels);

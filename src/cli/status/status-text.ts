@@ -117,7 +117,7 @@ function releaseNote({ answer }: ReplicaStatus): string {
   if (answer === null) return "";
   const { levelMin, supported, max } = answer.levels;
   const range = levelMin === supported ? `${supported}` : `${levelMin} to ${supported}`;
-  return `release ${releaseText(answer.release)}, level max ${max}, supports ${range}`;
+  return `client protocol ${releaseText(answer.release)}, level max ${max}, supports ${range}`;
 }
 
 /** Sessions without a connection do not count: they fill every table sooner or later, and make way first. */
