@@ -8,17 +8,19 @@ import { describe, expect, test } from "vitest";
 import { dataFormat } from "../../src/core/data-format.ts";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
 import { loadAddon } from "../../src/native/addon.ts";
+import { bookLimits } from "../../src/protocol/books/format.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { runConstantsDefault, sheetsLimit } from "../../src/storage/runs/options.ts";
 import { digestOf } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
-import { Level9Requests } from "./lockstep-level-9.ts";
+import { Level9RareRequests } from "./lockstep-level-9-rare.ts";
 import { PreparesRun } from "./lockstep-prepares.ts";
 import { type Way, wayOf } from "./lockstep-ways.ts";
 
 const pinned = {
   all: "881f4f2d2a1680c5056a04d82f346022",
   largest: "eb8032818e2876fba21d19a049fa4e57",
+  rare: "2429a4c069e200ecc19fe6acd5fee60e",
 };
 
 const upgrades = new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]);
@@ -27,7 +29,7 @@ const runs = { ...runConstantsDefault, barOps: 4, cutRows: 4096 };
 
 function run(log: keyof typeof pinned, how: Way) {
   const { options, seen } = wayOf(how, 9);
-  const requests = new Level9Requests();
+  const requests = new Level9RareRequests();
   const own = log === "all" ? { upgrades } : { engine: { ...options.engine, runs } };
   const lines = new PreparesRun({ ...options, ...own }).play(requests[log]());
   return { digest: digestOf(lines.join("\n")), requests, ...seen };
@@ -65,6 +67,14 @@ describe.each(["twins", "kernels and restarts"] as const)("with %s", (how) => {
     expect(sheetsOfRuns(engine!)).toEqual(expect.arrayContaining([1, 2, 11]));
     expect(digest).toBe(pinned.largest);
   });
+
+  test("the log of the rare cases has its pinned digest", () => {
+    expect(run("rare", how).digest).toBe(pinned.rare);
+  });
+});
+
+test("the limits of reading that no log reaches are pinned", () => {
+  expect(bookLimits).toMatchObject({ searchedReversals: 2000, replayedBytes: 8_388_608 });
 });
 
 test("the most sheets of a block are pinned, because no digest need show them", () => {

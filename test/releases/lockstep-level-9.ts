@@ -45,25 +45,34 @@ const [knowsBranch, takesLeft] = [2, 2];
 const [feedAtPosition, feedWantsBalances, balancesKind] = [48, 50, 5];
 const exactLine = 3;
 
-const memos = (...texts: string[]) => ({
+export const memos = (...texts: string[]) => ({
   free: [{ kind: lineMemosKind, content: texts.flatMap(text) }],
 });
-const sold = (amount: bigint) => line("bank", "income:sales", amount);
+export const sold = (amount: bigint) => line("bank", "income:sales", amount);
 const repaid = (amount: bigint) => line("income:sales", "bank", amount);
 
 /** One pair with two items. */
-const order = (key: string, fields: Partial<Entry> = {}): Item =>
+export const order = (key: string, fields: Partial<Entry> = {}): Item =>
   post(key, { lines: [sold(60n), sold(40n)], ...memos("book", "pen"), ...fields });
-const undo = (key: string, link: string, fields: Partial<Entry> = {}): Item =>
+export const undo = (key: string, link: string, fields: Partial<Entry> = {}): Item =>
   post(key, { reverses: true, link, ...fields });
-const refund = (key: string, link: string, amount: bigint, memo: string, fields = {}): Item =>
-  undo(key, link, { lines: [repaid(amount)], ...memos(memo), ...fields });
-const ship = (key: string, link: string, amount: bigint, memo: string): Item =>
+export const refund = (
+  key: string,
+  link: string,
+  amount: bigint,
+  memo: string,
+  fields = {},
+): Item => undo(key, link, { lines: [repaid(amount)], ...memos(memo), ...fields });
+export const ship = (key: string, link: string, amount: bigint, memo: string): Item =>
   act(key, "capture-part", link, { lines: [sold(amount)], ...memos(memo) });
 
-const spend = (key: string, name: string, amount: bigint, fields: Partial<Entry> = {}): Item =>
-  post(key, { lines: [line(`costs:${name}`, "bank", amount)], ...fields });
-const takeAll = (key: string, name: string, fields: Partial<Entry> = {}): Item =>
+export const spend = (
+  key: string,
+  name: string,
+  amount: bigint,
+  fields: Partial<Entry> = {},
+): Item => post(key, { lines: [line(`costs:${name}`, "bank", amount)], ...fields });
+export const takeAll = (key: string, name: string, fields: Partial<Entry> = {}): Item =>
   post(key, {
     lines: [line("bank", `costs:${name}`, 0n)],
     asks: [ask({ upTo: "credit", of: "all" })],
@@ -71,7 +80,7 @@ const takeAll = (key: string, name: string, fields: Partial<Entry> = {}): Item =
   });
 
 /** Its own account has 100, and its branch 70. */
-const overdrawnBelow = (name: string): Item =>
+export const overdrawnBelow = (name: string): Item =>
   entry(name, line(`costs:${name}`, "bank", 100n), line("bank", `costs:${name}:a`, 30n));
 
 export class Level9Requests extends Level7Requests {
@@ -136,7 +145,7 @@ export class Level9Requests extends Level7Requests {
     return result!.status;
   }
 
-  private *set(status: Status, name: string, settings: object | string): Steps {
+  protected *set(status: Status, name: string, settings: object | string): Steps {
     deepStrictEqual([name, yield* this.replace(name, settings)], [name, status]);
   }
 
