@@ -1,5 +1,5 @@
 // @module-tag quick
-/** The recipes for prepaid accounts lose and create no money, in whatever order their calls and retries arrive. */
+/** The recipes for credit and loans lose and create no money, in whatever order their calls and retries arrive. */
 import { expect, onTestFinished, test } from "vitest";
 import * as library from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
@@ -7,12 +7,17 @@ import { all, codeOf, line } from "../books/shop.ts";
 import { programWith, run } from "./page.ts";
 
 /** Runs the recipe that defines these functions, and keeps its books open. */
-async function take<Taken>(mark: string, ...names: (keyof Taken & string)[]) {
+function take<Taken>(mark: string, ...names: (keyof Taken & string)[]) {
+  return takeUpTo<Taken>("await books.close();", mark, ...names);
+}
+
+/** Does the same, but ends the recipe before the text `end`. */
+async function takeUpTo<Taken>(end: string, mark: string, ...names: (keyof Taken & string)[]) {
   const scope = { ...library, console: { log: () => {} } };
   const shop = await run(programWith("// shop.mjs"), scope, ["books", "line", "post", "show"]);
   const books = shop["books"] as library.Books;
   onTestFinished(() => books.close());
-  const program = programWith(mark).replace("await books.close();", "");
+  const program = programWith(mark).split(end)[0]!;
   const posted = async (name: string) => dollars((await books.balance(name, "USD")).posted);
   return { books, posted, ...((await run(program, { ...scope, ...shop }, names)) as Taken) };
 }
@@ -97,4 +102,102 @@ test("a refill takes nothing away, pays off no more than the target, and counts 
   const added = await Promise.all([rich, poor, busy].map((one) => refill(one, one, "100.00 USD")));
   expect(added).toEqual(["0.00 USD", "100.00 USD", "30.00 USD"]);
   expect((await books.balance(rich, "USD")).posted).toBe("130.00 USD");
+});
+
+interface Loan {
+  repay(key: string, date: string, amount: string): Promise<void>;
+  runUntil(day: string): Promise<void>;
+}
+
+/** Ada has borrowed 1,000 USD on 1 January 2025, at 12 % a year. */
+async function lend() {
+  const end = 'await runUntil("2025-02-01");';
+  const loan = await takeUpTo<Loan>(end, "function accrue", "repay", "runUntil");
+  const { books, posted } = loan;
+  const lost = ["loans:ada:accrued", "loans:ada:principal"].map((debt) => ({
+    debit: "loans:ada:losses",
+    credit: debt,
+    amount: "all USD" as const,
+    upTo: debt,
+  }));
+  return {
+    ...loan,
+    writeOff: (key: string, date: string) => books.post(key, { date, lines: lost }),
+    reverse: (key: string, date: string) => books.post(`${key}-back`, { date, reverses: key }),
+    balances: async () => ({
+      debt: [await posted("loans:ada:principal"), await posted("loans:ada:accrued")],
+      interest: await posted("loans:ada:interest"),
+      losses: await posted("loans:ada:losses"),
+      wallet: await posted("wallets:ada"),
+    }),
+  };
+}
+
+const advice = /^Reverse later payments and write-offs on their dates/;
+
+test("a payment after a write-off recovers the losses once, before it fills the wallet", async () => {
+  const { repay, runUntil, writeOff, balances } = await lend();
+  await runUntil("2025-02-01");
+  await writeOff("lost", "2025-02-01");
+  await runUntil("2025-02-10");
+  const ended = { debt: [0, 0], interest: 10.19 };
+  for (let delivery = 0; delivery < 2; delivery += 1) {
+    await repay("first", "2025-02-05", "300.00 USD");
+    expect(await balances()).toEqual({ ...ended, losses: 710.19, wallet: 0 });
+  }
+  await repay("second", "2025-02-10", "800.00 USD");
+  await repay("first", "2025-02-05", "300.00 USD");
+  await runUntil("2025-02-15");
+  expect(await balances()).toEqual({ ...ended, losses: 0, wallet: 89.81 });
+});
+
+test("a payment from before a write-off is refused until the write-off is reversed", async () => {
+  const { repay, runUntil, writeOff, reverse, balances } = await lend();
+  await runUntil("2025-02-01");
+  await writeOff("lost", "2025-02-01");
+  await runUntil("2025-02-10");
+  const late = () => repay("late", "2025-01-20", "300.00 USD");
+  await expect(late()).rejects.toThrow(advice);
+  await reverse("lost", "2025-02-01");
+  await late();
+  await writeOff("lost-again", "2025-02-10");
+  await runUntil("2025-02-15");
+  await late();
+  // The interest is for 19 days on 1,000.00 USD, and for 21 days on 706.25 USD.
+  expect(await balances()).toEqual({ debt: [0, 0], interest: 11.12, losses: 711.12, wallet: 0 });
+});
+
+test("interest that is taken back after a write-off lowers the losses, and does not fill the wallet", async () => {
+  const { runUntil, writeOff, balances } = await lend();
+  await runUntil("2025-02-10");
+  await writeOff("lost", "2025-02-01");
+  await runUntil("2025-02-11");
+  expect(await balances()).toEqual({ debt: [0, 0], interest: 10.19, losses: 1010.19, wallet: 0 });
+});
+
+test("a payment from before the payoff is refused until the payoff is reversed on its date", async () => {
+  const { repay, runUntil, reverse, balances } = await lend();
+  await runUntil("2025-03-01");
+  await repay("payoff", "2025-03-01", "1019.40 USD");
+  await runUntil("2025-03-05");
+  const late = () => repay("late", "2025-02-01", "500.00 USD");
+  await expect(late()).rejects.toThrow(advice);
+  expect(await balances()).toEqual({ debt: [0, 0], interest: 19.4, losses: 0, wallet: 0 });
+  await reverse("payoff", "2025-03-01");
+  await late();
+  await repay("payoff-again", "2025-03-01", "1019.40 USD");
+  // Both first payments are delivered again.
+  await late();
+  await repay("payoff", "2025-03-01", "1019.40 USD");
+  await runUntil("2025-03-10");
+  // The interest is for 31 days on 1,000.00 USD, and for 28 days on 510.19 USD.
+  expect(await balances()).toEqual({ debt: [0, 0], interest: 14.89, losses: 0, wallet: 504.51 });
+});
+
+test("a later payment refuses an earlier one even if it paid only interest and was reversed too late", async () => {
+  const { repay, runUntil, reverse } = await lend();
+  await runUntil("2025-01-25");
+  await repay("small", "2025-01-20", "5.00 USD");
+  await reverse("small", "2025-01-25");
+  await expect(repay("late", "2025-01-10", "500.00 USD")).rejects.toThrow(advice);
 });
