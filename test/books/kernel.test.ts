@@ -11,6 +11,7 @@ import { paddingShift } from "../../src/protocol/books/envelope.ts";
 import { linkFlags } from "../../src/protocol/books/format.ts";
 import { Rules } from "../../src/protocol/books/rules.ts";
 import { idAt } from "../reference/books/books.ts";
+import { limitsBranch } from "../reference/books/chart.ts";
 import {
   amountMax,
   BookOperation,
@@ -108,8 +109,13 @@ test.each(firstInCi(1, runs))(
       const { late, untouched, settling } = pair.byKernel;
       return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
     };
+    // Most lines have the bank, and a limit on its branch leaves them to the twin.
+    const isBankLimited = (): boolean =>
+      rig.model.byName.values().some((book) => limitsBranch(book.settingsOf("bank")));
+    let bookedWhileLimited = 0;
     // Some seeds need more requests to reach every path often enough.
     for (let count = 1; count <= (rarest() > 20 ? 240 : 1200); count += 1) {
+      const bookedBefore = rig.model.booked.length;
       if (count < 10 || random.chance(0.4)) {
         const { operation, body } = workload.next();
         pair.submit(operation, body);
@@ -128,12 +134,13 @@ test.each(firstInCi(1, runs))(
         }
         pair.post(request.items, request);
       }
+      if (isBankLimited()) bookedWhileLimited += rig.model.booked.length - bookedBefore;
       if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
       if (count % 100 === 0) rig.restart();
       if (count % 55 === 0 && rig.model.level < levelLatest.number) rig.raise(rig.model.level + 1);
     }
     pair.compare();
-    expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
+    expect(pair.byKernel.all).toBeGreaterThan((rig.model.booked.length - bookedWhileLimited) / 4);
     expect(rarest()).toBeGreaterThan(20);
   },
 );
