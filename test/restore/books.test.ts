@@ -201,7 +201,7 @@ async function mistakenChanges() {
   const { ledger, books: old } = await openShop(fresh());
   await old.lock({ through: "2024-03-31" });
   const { recorded } = await old.post("last", { lines: [] });
-  await old.update(ada, { min: "-900000" });
+  await old.update(ada, { min: { JPY: "-900000" } });
   await old.update(ada, { title: "Household" });
   await old.define({
     revision: 1,
