@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { add, type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { chartJson } from "../../src/protocol/books/chart-notes.ts";
 import { nightlyTest } from "../support/sweeps.ts";
 import { line } from "./shop.ts";
 
@@ -49,14 +50,18 @@ async function postAll(books: Books, entries: NewEntry[], atomic = false): Promi
     if (result.status === "refused" && result.code !== "other_refused") throw result;
 }
 
-/** A chart of exactly so many bytes. */
+/** A new book also stores that it inherits limits. */
+const storedBytes = (given: Parameters<typeof chartJson>[0]): number =>
+  chartJson({ ...given, inherit: true }).length;
+
+/** A chart that is stored in exactly so many bytes. */
 function chartOf(bytes: number) {
   const rule = { type: "asset" } as const;
   const ruleBytes = JSON.stringify({ "": rule }).length - 1;
-  const rest = bytes - (JSON.stringify({ ...chart, accounts: {} }).length - 1);
+  const rest = bytes - (storedBytes({ ...chart, accounts: {} }) - 1);
   const count = Math.ceil(rest / 200);
   const nameOf = (at: number) => `${at}`.padEnd(Math.floor((rest + at) / count) - ruleBytes, "x");
-  return { ...chart, inherit: false, accounts: named(count, nameOf, rule) };
+  return { ...chart, accounts: named(count, nameOf, rule) };
 }
 
 const defineIn = async (ledger: Ledger, book: string, given: Parameters<Books["define"]>[0]) =>
@@ -119,7 +124,7 @@ const ofTables: Record<string, Check> = {
   "Ledger: # of charts": check(
     "too_large",
     async (bytes, _, ledger) => {
-      const sizes = portions(bytes - JSON.stringify(chart).length, 500_000);
+      const sizes = portions(bytes - storedBytes(chart), 500_000);
       for (const [at, size] of sizes.entries()) await defineIn(ledger, `b${at}`, chartOf(size));
     },
     { isSlow },

@@ -249,18 +249,22 @@ describe("mistakes are named", () => {
   nightlyTest("two processes with data files of the same index", async () => {
     const cluster = await ClusterProcesses.format(3);
     const [copy, another] = ["copy", "another"].map((name) => join(temporaryFolder(), name));
-    copyDataFile(cluster.files[1]!, copy!);
     formatAnew(another!, { replica: 1, replicaCount: 3 });
     await Promise.all([cluster.startReplica(1), cluster.startReplica(2)]);
+    // A copy that has never run would be refused at once, before the two have taken turns.
+    await cluster.untilCaughtUp(1);
+    await cluster.end(1, "stop");
+    copyDataFile(cluster.files[1]!, copy!);
+    await cluster.startReplica(1);
+    await cluster.untilCaughtUp(1);
     expect(await refusal(copy!, cluster.addresses)).toMatch(
       /cannot listen on .* \(EADDRINUSE\), the address of replica 1, which this data file belongs to;/,
     );
     // With a port of its own it gets as far as the other replicas.
     const [port] = await freePorts(1);
     const addresses = [cluster.ports[0], port, cluster.ports[2]].join();
-    const double = await ServerProcess.start(copy!, { addresses });
+    expect(await refusal(copy!, addresses)).toMatch(/this data file is an older copy/);
     await cluster.untilLog(2, /error two processes claim to be replica 1;/);
-    await double.stop();
     // A file of its own is known to be another one.
     expect(await refusal(another!, addresses)).toMatch(
       /other replicas expect another data file for this replica, .*\. If the original is still in use, this file has the wrong --replica\./,
