@@ -117,7 +117,9 @@ nightlyTest("a file of level 6 with 1,000 books has room for another after its r
     const { stdout } = await pacioliHere(["status", `--addresses=${server.port}`, "--json"]);
     return JSON.parse(stdout).replicas[0].books;
   };
-  const chartsBytes = 1001 * JSON.stringify(chart).length + changed.length * '"zone":[1],'.length;
+  // Only the new book stores that it inherits limits.
+  const notesBytes = changed.length * '"zone":[1],'.length + '"zone":[0,{"inherit":[]}],'.length;
+  const chartsBytes = 1001 * JSON.stringify(chart).length + notesBytes;
   await expect
     .poll(usage, { timeout: 60_000 })
     .toEqual({ count: 1001, max: 10_000, chartsBytes, chartsBytesMax: 2 ** 26 });
