@@ -45,6 +45,25 @@ describe("a rebuild", () => {
     expect(successor.ended).toBe(null);
   });
 
+  test("that was abandoned does not get its successor refused by a peer without a memory", () => {
+    const [cluster, informed, lost, other] = served();
+    lost.stop();
+    const abandoned = connect(cluster, recovered(cluster, lost, 100));
+    expect(cluster.until(() => isRebuilt(abandoned))).toBe(true);
+    const successor = connect(cluster, recovered(cluster, lost, 200));
+    expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+    for (const node of [successor, informed, other]) node.stop();
+    const blank = connect(cluster, recovered(cluster, other, 300));
+    connect(cluster, abandoned);
+    wait(cluster, 4);
+    contend(cluster, successor, abandoned);
+    expect(successor.ended).toBe(null);
+
+    abandoned.stop();
+    for (const node of [successor, informed]) connect(cluster, node);
+    expect(cluster.until(() => isRebuilt(blank))).toBe(true);
+  });
+
   test("that never began does not displace a later one which is in use", () => {
     const [cluster, , lost] = served();
     lost.stop();

@@ -45,9 +45,10 @@ interface PeerVerdictsOptions {
 class Hearing {
   /** This replica's judgement of the last ping. */
   standing: Standing | null = null;
-  /** That ping's sender, and whether peers have vetted it. */
+  /** That ping's sender, whether peers have vetted it, and whether it is being rebuilt. */
   tag = 0;
   isVetted = false;
+  isVoteless = false;
   /** What the last pong said of this file. */
   verdict: "none" | "approves" | "objects" = "none";
   /** What that objection is worth if it counts. */
@@ -134,13 +135,14 @@ export class PeerVerdicts {
     this.hearings[from] = new Hearing(this.ticks);
   }
 
-  onPing(from: number, standing: Standing, ping: Uint32Array): void {
+  onPing(from: number, standing: Standing, ping: Uint32Array, isVoteless: boolean): void {
     const hearing = this.hearings[from]!;
     const isCounted = ping[pingHeader.word.start + startLayout.word.count] !== 0;
     const isVetted = isCounted && ping[pingHeader.word.unvetted] === 0;
     const hasChanged = hearing.standing !== standing || hearing.isVetted !== isVetted;
     hearing.standing = standing;
     hearing.isVetted = isVetted;
+    hearing.isVoteless = isVoteless;
     hearing.tag = tagOf(ping);
     this.objectors.onPing(from, ping);
     this.findBridge(from);
@@ -176,7 +178,8 @@ export class PeerVerdicts {
   /** Takes note of a verdict, together with its sender's standing. */
   private weigh(from: number): void {
     const { start, objections, ticks } = this;
-    const { standing, isAdmitted, isVetted, verdict, cause, tag } = this.hearings[from]!;
+    const { standing, isAdmitted, isVetted, isVoteless, verdict, cause, tag } =
+      this.hearings[from]!;
     if (standing === null) {
       if (cause !== Refusal.none) start.onContested(from);
     } else if (verdict === "approves") {
@@ -193,7 +196,8 @@ export class PeerVerdicts {
     } else if (verdict === "objects") {
       this.objectors.onObjection(from, tag);
       if (!isAdmitted && objections[from] === null) start.onOverruled(from);
-      if (cause === Refusal.none) return;
+      // A peer that is being rebuilt holds the place for whichever file it has met first, even an abandoned one.
+      if (cause === Refusal.none || (cause === Refusal.inUse && isVoteless)) return;
       if (standing === "otherFile" && isVetted) this.rivals[from] = { tag, ticks };
       if (!isAdmitted) return;
       this.backedTicks[from] = -Infinity;
