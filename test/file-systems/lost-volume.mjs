@@ -93,13 +93,13 @@ const write = `ledger.createTransfers(transfers(${batch + 1}, 1))`;
 const read = "ledger.lookupTransfers(transfers(100, 1600).map(({ id }) => 100n * id))";
 
 /**
- * Enough transfers between other accounts that the close writes a checkpoint. Reads then need the disk. The
+ * So many transfers between other accounts that the next start loads only the later ones. Reads then need the disk. The
  * pause lets the writes of the new session end.
  */
 const emptyCaches = `
   await ledger.createAccounts([account(3n), account(4n)]);
   const others = { debit_account_id: 3n, credit_account_id: 4n };
-  for (let id = 10_000; id < 170_000; id += 8000)
+  for (let id = 10_000; id < 400_000; id += 8000)
     await ledger.createTransfers(transfers(id, 8000).map((each) => ({ ...each, ...others })));
   await ledger.close();
   ledger = await open();
