@@ -65,6 +65,7 @@ interface Cluster {
   readonly folder: string;
   readonly watch: Watch;
   readonly random: Prng;
+  readonly isBeforeRaise?: boolean;
   connect(profile: Profile): Caller;
 }
 
@@ -155,7 +156,8 @@ export class Clients {
         book,
         await cluster.watch.within("the book", this.auditor.defineBook!(book)),
       );
-    this.entries = bookNames.map((_, index) => new EntryWorkload(cluster.random, index));
+    const isBeforeRaise = (): boolean => cluster.isBeforeRaise === true;
+    this.entries = bookNames.map((_, at) => new EntryWorkload(cluster.random, at, isBeforeRaise));
   }
 
   /** Makes calls while `goesOn`. Resolves when none of them can execute any more. */

@@ -33,6 +33,8 @@ export const identities: readonly Identity[] = [
 export class Cluster extends BackedUpCluster {
   /** The replicas that still run the last release. */
   readonly released = new Set<number>();
+  /** The ledger may still run at the level of the last release. */
+  isBeforeRaise = false;
   /** The replicas whose disks can be slowed. There always is one. */
   readonly slowable = new Set<number>();
 

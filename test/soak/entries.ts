@@ -77,6 +77,8 @@ export class EntryWorkload {
   constructor(
     private readonly random: Prng,
     bookIndex: number,
+    /** The checker's model has the latest level, and no client sees when a raise happens. */
+    private readonly isBeforeRaise: () => boolean,
   ) {
     this.count = BigInt(bookIndex) * idsPerBook;
   }
@@ -127,6 +129,8 @@ export class EntryWorkload {
     if (roll < 75) return random.chance(0.7) ? old : { ...old, memo: "changed" };
     const holds = recent.filter(({ hold }) => hold);
     if (roll < 80 && holds.length > 0) return this.part(pick(random, holds));
+    // Only the reversal of a reversal has other results below level 9.
+    if (old.reverses && this.isBeforeRaise()) return old;
     const link = { link: old.key, settles: old.hold, reverses: !old.hold };
     if (random.chance(0.5) || old.lines.length === 0)
       return this.entry([], { ...link, hasLines: false });

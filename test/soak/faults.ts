@@ -223,6 +223,7 @@ export class Faults {
     cluster.start(replica);
     this.count("upgrade", `replica ${replica}`);
     await this.untilReady([replica], cluster.released.size === 0 ? levelLatest.number : 0);
+    cluster.isBeforeRaise = cluster.released.size > 0;
   }
 
   private async kill(kind: FaultKind, victims: readonly number[]): Promise<void> {

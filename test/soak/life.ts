@@ -32,6 +32,7 @@ export class Life {
   static async begin(cluster: Cluster, kinds: readonly FaultKind[], tally: Tally): Promise<Life> {
     const { indexes, released, watch } = cluster;
     if (kinds.includes("upgrade")) for (const replica of indexes) released.add(replica);
+    cluster.isBeforeRaise = released.size > 0;
     await Promise.all(indexes.map((replica) => cluster.createFile("format", replica)));
     for (const replica of indexes) cluster.start(replica);
     if (cluster.tls) cluster.startService("connector");
