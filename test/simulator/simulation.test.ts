@@ -126,9 +126,12 @@ nightlyTest.each([14n, 20n])(
   },
 );
 
-nightlyTest("a seed that groups many requests into each op has room on its disks", () => {
+nightlyTest.each([
+  ["has large requests", 5347n, "transfers created", 20_000],
+  ["groups many requests", 5368n, "requests in groups", 500],
+])("a seed that %s has room on its disks", (_, seed, count, countMin) => {
   const overrides = { replicas: 1, without: ["themes", "books"] };
-  const { committedOps, load } = simulate(5347n, { overrides });
+  const { committedOps, load } = simulate(seed, { overrides });
   expect(committedOps).toBeGreaterThan(250);
-  expect(load["requests in groups"]).toBeGreaterThan(500);
+  expect(load[count]).toBeGreaterThan(countMin);
 });

@@ -13,6 +13,8 @@
  *   a handover, or a stopped primary  `plannedPauseUs`               1
  *   several faults combined           `servesWithinUs`, counted only while a quorum is healthy
  *
+ * When all disks recover, the primary may give way once more, while its last slow I/O lasts.
+ *
  * A stopped primary starts again within its trial. A client that reads from followers may choose it before it has caught
  * up, and by design waits a second before it asks the primary. Only such a read may take `sickPauseUs`.
  *
@@ -91,6 +93,8 @@ export class Trials {
   /** Earlier waiting does not count. */
   private sinceUs = 0;
   private changesMax = Number.POSITIVE_INFINITY;
+  /** An I/O that began before the cure stays slow until then, so the primary's disk may be the only slow one. */
+  private unequalUntilUs = -1;
   /** The replica that has started again since the trial began. */
   private restarted: number | null = null;
   /** The views that any replica has entered since the trial began. */
@@ -117,6 +121,10 @@ export class Trials {
     state.enterView = (view) => {
       enterView(view);
       if (this.done) return;
+      if (!this.views.has(view) && this.world.nowUs <= this.unequalUntilUs) {
+        this.changesMax += 1;
+        this.unequalUntilUs = -1;
+      }
       this.views.add(view);
       if (this.views.size <= this.changesMax) return;
       const views = [...this.views].join(" and ");
@@ -218,6 +226,7 @@ export class Trials {
     while (world.faults.primary() === undefined) yield;
     yield* this.awaitAnswers();
     cure();
+    if (ailment === "slow disk") this.unequalUntilUs = world.nowUs + sickness.delayUs;
     world.startPlace(primary);
   }
 

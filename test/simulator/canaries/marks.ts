@@ -1,5 +1,6 @@
 /** Bugs in what levels 6 and 7 add to books: lists, branches and sides. */
 
+import { Branch } from "../../../src/ledger/books/branch.ts";
 import { Phase } from "../../../src/ledger/books/entry-list.ts";
 import { BookStatus, queryRowMax, recordLayout } from "../../../src/protocol/books/format.ts";
 import * as directed from "../seeds/directed.ts";
@@ -77,19 +78,18 @@ export const markCanaries: readonly Canary[] = [
       "branch-ignores-holds",
       "a branch ignores the holds of accounts that the entry does not name",
       (books) => {
-        for (const branch of books["posts"]["draft"]["branches"]) {
-          const addOther = branch.addOther.bind(branch);
+        const draft = books["posts"]["draft"];
+        const addBranch = draft.addBranch.bind(draft);
+        draft.addBranch = () => {
+          const branch = addBranch();
           branch.addOther = (account, at, totals, totalsAt) => {
             // Of each side's eight words, the first four are what it holds.
             const own = totals.subarray(totalsAt, totalsAt + 16);
-            addOther(
-              account,
-              at,
-              own.map((word, index) => (index % 8 < 4 ? 0 : word)),
-              0,
-            );
+            const unheld = own.map((word, index) => (index % 8 < 4 ? 0 : word));
+            Branch.prototype.addOther.call(branch, account, at, unheld, 0);
           };
-        }
+          return branch;
+        };
       },
     ),
     overrides: directed.entries,
