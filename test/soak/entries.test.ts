@@ -6,6 +6,7 @@ import { second } from "../reference/books/wire.ts";
 import { ReferenceLedger } from "../reference/ledger.ts";
 import { lastRelease, releasedLevel } from "../releases/modules.ts";
 import { defineInModel, EntryWorkload, postToModel } from "./entries.ts";
+import { toJson } from "./history.ts";
 
 const [writes, raiseAt] = [600, 400];
 
@@ -21,7 +22,7 @@ function resultsFrom(level: number, seed: number, heedsRaise: boolean): string {
   for (; count < writes; count += 1) {
     if (count === raiseAt) model.books.level = levelLatest.number;
     const time = start + (BigInt(count + 20) * second) / 10n;
-    results.push(postToModel(model, workload.write(), time).map((row) => row["content"]));
+    results.push(toJson(postToModel(model, workload.write(), time)));
   }
   return results.join("\n");
 }
