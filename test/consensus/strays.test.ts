@@ -323,6 +323,8 @@ test.each(["boots", "keeps running"])(
     connect(cluster, ignorant);
     wait(cluster, 30);
     expect(votes).toEqual([]);
+    // Peers remember a start once it is vetted, so a stray that has booted must not get that far.
+    expect(stray.replica.state.superblock.process.isVetted).toBe(how !== "boots");
     expect(ignorant.replica.logView).toBeLessThanOrEqual(view);
     stray.stop();
     cluster.cut.clear();
