@@ -64,6 +64,23 @@ describe("a rebuild", () => {
     expect(cluster.until(() => isRebuilt(blank))).toBe(true);
   });
 
+  test("that never began is refused even by a peer without a memory, so it cannot return later", () => {
+    const [cluster, informed, lost, other] = served();
+    lost.stop();
+    const unused = recovered(cluster, lost, 100);
+    const successor = connect(cluster, recovered(cluster, lost, 200));
+    expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+    for (const node of [informed, other]) node.stop();
+    const blank = connect(cluster, recovered(cluster, other, 300));
+    wait(cluster, 4);
+    contend(cluster, unused, successor);
+    expect(unused.ended).toBe(refusalText(Refusal.inUse));
+
+    unused.stop();
+    for (const node of [successor, informed]) connect(cluster, node);
+    expect(cluster.until(() => isRebuilt(blank))).toBe(true);
+  });
+
   test("that never began does not displace a later one which is in use", () => {
     const [cluster, , lost] = served();
     lost.stop();

@@ -25,7 +25,7 @@ const outvoted = expect.stringMatching(/^most replicas have gone on with another
 
 /** A second cluster has served with these files, in a network of its own. */
 function apart(real: Cluster, fileOf: (node: Node) => MemoryFileIo, absent?: Node): Cluster {
-  const other = Object.assign(new Cluster(real.nodes.length, { stopped: true }), {
+  const other = Object.assign(new Cluster(real.nodes.length, { ...real.options, stopped: true }), {
     time: real.time,
   });
   for (const node of other.nodes) {
@@ -306,9 +306,14 @@ test.each(["boots", "keeps running"])(
   },
 );
 
-test.each(["boots", "keeps running"])(
-  "a stray that %s forms no quorum with a replica that was away, while a real peer objects to it",
-  (how) => {
+test.each([
+  ["boots", "runs"],
+  ["boots", "has restarted"],
+  ["keeps running", "runs"],
+  ["keeps running", "has restarted"],
+])(
+  "a stray that %s forms no quorum with a replica that was away, while a real peer that %s objects",
+  (how, peer) => {
     const [cluster, informed, original, ignorant] = served();
     ignorant.stop();
     const drill = drillOf(cluster, ignorant);
@@ -317,6 +322,10 @@ test.each(["boots", "keeps running"])(
     original.stop();
     wait(cluster, 4);
     cluster.cutBetween(informed.index, ignorant.index);
+    if (peer === "has restarted") {
+      informed.stop();
+      connect(cluster, informed);
+    }
     const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
     wait(cluster, 3);
     const votes = votesOf(cluster, stray);
@@ -333,38 +342,36 @@ test.each(["boots", "keeps running"])(
   },
 );
 
-// This is the schedule above with "real" and "drill" swapped. No process can see which way round it is, so a running
-// stray holds up this correct quorum too. One that has booted is not vetted, and so holds up nothing.
-test.each([
-  ["boots", true],
-  ["keeps running", false],
-])("a real peer that alone meets a stray that %s may vote: %s", (how, mayVote) => {
-  const [cluster, original, informed, ignorant] = served();
-  ignorant.stop();
-  const drill = drillOf(cluster, ignorant);
-  for (let round = 0; round < 4; round += 1) work(cluster, 3);
-  const { op } = cluster.lastReply!;
-  for (const node of [informed, original]) node.stop();
-  cluster.cutBetween(original.index, ignorant.index);
-  const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
-  for (const node of [informed, ignorant]) connect(cluster, node);
-  wait(cluster, 10);
-  expect(informed.replica.watch.isStranger(stray.index)).toBe(true);
-  expect(stray.replica.watch.isStranger(informed.index)).toBe(true);
-  expect(informed.replica.watch.isVetted).toBe(mayVote);
-  if (!mayVote) {
+// This is the schedule above with "real" and "drill" swapped. No process can see which way round it is, so a stray
+// holds up this correct quorum too.
+test.each(["boots", "keeps running"])(
+  "a real peer that alone meets a stray that %s waits",
+  (how) => {
+    const [cluster, original, informed, ignorant] = served();
+    ignorant.stop();
+    const drill = drillOf(cluster, ignorant);
+    for (let round = 0; round < 4; round += 1) work(cluster, 3);
+    const { op } = cluster.lastReply!;
+    for (const node of [informed, original]) node.stop();
+    cluster.cutBetween(original.index, ignorant.index);
+    const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
+    for (const node of [informed, ignorant]) connect(cluster, node);
+    wait(cluster, 10);
+    expect(informed.replica.watch.isStranger(stray.index)).toBe(true);
+    expect(stray.replica.watch.isStranger(informed.index)).toBe(true);
+    expect(informed.replica.watch.isVetted).toBe(false);
     expect(informed.problems.map(({ text }) => text)).toContainEqual(
       expect.stringContaining("stop whichever of the two runs on a copy"),
     );
     stray.stop();
     wait(cluster, 10);
-  }
-  // The harness would follow the stray's view.
-  const primary = [informed, ignorant].find(({ replica }) => replica.isNormalPrimary);
-  Object.defineProperty(cluster, "primary", { value: primary });
-  cluster.askTimes(2);
-  expect(cluster.lastReply!.op).toBeGreaterThan(op);
-});
+    // The harness would follow the stray's view.
+    const primary = [informed, ignorant].find(({ replica }) => replica.isNormalPrimary);
+    Object.defineProperty(cluster, "primary", { value: primary });
+    cluster.askTimes(2);
+    expect(cluster.lastReply!.op).toBeGreaterThan(op);
+  },
+);
 
 // A stricter test of starts would make this stray reject the informed replica, and then ignore its objection.
 test("a stray that admits the informed replica is refused, although that is cut off from the one that was away", () => {
@@ -405,19 +412,39 @@ test("a stray that reaches one of five replicas does not refuse it", () => {
   expectWhole(cluster, original);
 });
 
-test.each([
-  ["has booted", "boots", false],
-  ["also reaches its peer", "keeps running", true],
-])("a rejected stray that %s does not hold up the restart of a replica", (_, how, reachesBoth) => {
-  const [cluster, primary, original, restarted] = served();
+test.each(["boots", "keeps running"])(
+  "a stray that %s and reaches both peers does not hold up the restart of one",
+  (how) => {
+    const [cluster, , original, restarted] = served();
+    const drill = drillOf(cluster);
+    for (let round = 0; round < 3; round += 1) work(cluster, 1);
+    original.stop();
+    connect(cluster, strayOf(drill, cluster, original.index, how));
+    restarted.stop();
+    connect(cluster, restarted);
+    expect(cluster.until(() => restarted.replica.watch.isVetted, 2)).toBe(true);
+  },
+);
+
+test.each([8, 9])("at level %i, a stray that boots again and again pauses no majority", (level) => {
+  const [cluster, primary, original, follower] = served(3, { levels: { max: level } });
   const drill = drillOf(cluster);
   for (let round = 0; round < 3; round += 1) work(cluster, 1);
   original.stop();
-  if (!reachesBoth) cluster.cutBetween(original.index, primary.index);
-  connect(cluster, strayOf(drill, cluster, original.index, how));
-  restarted.stop();
-  connect(cluster, restarted);
-  expect(cluster.until(() => restarted.replica.watch.isVetted, 2)).toBe(true);
+  wait(cluster, 4);
+  expect(primary.replica.state.headLevel).toBe(level);
+  const stray = strayOf(drill, cluster, original.index);
+  const isPaused = () => [primary, follower].some(({ replica }) => !replica.watch.isVetted);
+  for (let round = 0; round < 3; round += 1) {
+    connect(cluster, stray);
+    // The majority needs a moment to learn that the stray objects to all of it.
+    wait(cluster, 0.2);
+    expect(cluster.until(isPaused, 8)).toBe(false);
+    expect(stray.ended).toEqual(outvoted);
+    stray.crash(1);
+    stray.ended = null;
+  }
+  expectWhole(cluster, original);
 });
 
 test("a replica that a running stray has paused goes on when the original returns", () => {

@@ -13,8 +13,10 @@
  * A plain old copy remembers less than its peers know, so it admits its judges. But so does a correct file admit a stray
  * that has got further than its original. No real peer vets that stray.
  *
- * A vetted peer that this file rejects in turn is a *rival*. Either of the two may be the stray, and a replica that was
+ * An objector that this file rejects in turn is a *rival*. Either of the two may be the stray, and a replica that was
  * away would form a quorum with both. So a rival's objection pauses this file, even at the cost of a correct quorum.
+ * Below format level 9 no majority can overrule a rival, so only a vetted one counts. Otherwise a stray would pause
+ * the whole cluster at each of its restarts.
  *
  * Invariants:
  * - A verdict counts only together with the last ping on the same connection. It waits for the first one.
@@ -22,6 +24,7 @@
  * - A refusal waits 1.5 s for the majority's word. It then happens even if the objector has gone.
  * - A paused file behaves like an unvetted one: it trusts no peer, and neither votes nor reports a log.
  */
+import { formatLevel } from "../../core/format-level.ts";
 import type { LogProblem } from "../../core/log.ts";
 import { Refusal } from "../../wal/refusal.ts";
 import { pingHeader, startLayout } from "../../wire/replica-headers.ts";
@@ -29,6 +32,7 @@ import type { ReplicaState } from "../replica-state.ts";
 import { firstAnswerTicks, holdTicks, thereTicks } from "../timeouts.ts";
 import { Objectors, tagOf } from "./objectors.ts";
 import type { OwnStart } from "./own-start.ts";
+import type { PeerFiles } from "./peer-files.ts";
 
 /** What a ping shows of its sender. One that is `admitted` may judge this file, but does not take part yet. */
 export type Standing = "belongs" | "admitted" | "held" | "otherFile" | "otherCluster";
@@ -92,6 +96,7 @@ export class PeerVerdicts {
   constructor(
     private readonly options: PeerVerdictsOptions,
     private readonly start: OwnStart,
+    private readonly files: PeerFiles,
   ) {
     const { replicaCount } = options.state;
     this.objectors = new Objectors(replicaCount);
@@ -196,9 +201,12 @@ export class PeerVerdicts {
     } else if (verdict === "objects") {
       this.objectors.onObjection(from, tag);
       if (!isAdmitted && objections[from] === null) start.onOverruled(from);
-      // A peer that is being rebuilt holds the place for whichever file it has met first, even an abandoned one.
-      if (cause === Refusal.none || (cause === Refusal.inUse && isVoteless)) return;
-      if (standing === "otherFile" && isVetted) this.rivals[from] = { tag, ticks };
+      if (cause === Refusal.none) return;
+      // A peer that is being rebuilt holds the place for whichever file it has met first, even an abandoned one. So it
+      // may only refuse an unused file, which has nothing to lose and could later displace the correct one.
+      if (cause === Refusal.inUse && isVoteless && !this.files.mayAdvanceTime) return;
+      const mayRival = isVetted || formatLevel(this.options.state.headLevel)!.namesObjectors;
+      if (standing === "otherFile" && mayRival) this.rivals[from] = { tag, ticks };
       if (!isAdmitted) return;
       this.backedTicks[from] = -Infinity;
       // A restart of the objector must not cut a pause short.
