@@ -157,7 +157,8 @@ function check(output) {
 /** A git dependency: the working copy as it is. */
 async function commitSource() {
   const folder = join(work, "source");
-  const left = new Set(["node_modules", "build", "prebuilt", "data", ".git"]);
+  // Git ignores these, and `npm pack` rewrites dist/ meanwhile.
+  const left = new Set(["node_modules", "build", "dist", "prebuilt", "data", ".git"]);
   cpSync(root, folder, {
     recursive: true,
     filter: (path) => dirname(path) !== root || !left.has(basename(path)),
