@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - A result counts only for its inputs: the committed files that the stage reads, the version of Node.js and the
-//   PACIOLI_ variables. A stage reads every file, unless it declares that it does not read the manual.
+//   PACIOLI_ variables. A stage reads every file, unless it declares that it does not read the manual, or which test
+//   files it reads.
 // - While a file that a stage reads differs from the commit, its result is neither read nor written.
 // - A result is recorded only if the inputs were the same before the build, before the stage and after it.
 // - A stage loses its old result before it starts, so a failed or interrupted repeat leaves none.
@@ -21,6 +22,7 @@ import {
 import { dirname, join } from "node:path";
 
 const exceptManual = [":(exclude)docs/", ":(exclude,glob)*.md"];
+const exceptTests = ":(exclude)*.test.ts";
 const failureLinesMax = 40;
 
 /** Returns the output, or null if git fails. It takes no lock that could disturb a commit. */
@@ -33,11 +35,14 @@ function git(...args) {
 
 /** Returns a digest of what the stage would test now, or null if no commit describes that. */
 function inputsOf(stage) {
-  const { readsManual = true } = stage;
-  const paths = ["--", ".", ...(readsManual ? [] : exceptManual)];
-  const files = git("ls-files", "--stage", ...paths);
-  if (!files || git("status", "--porcelain", "--untracked-files=normal", ...paths) !== "")
-    return null;
+  const { readsManual = true, testFiles } = stage;
+  // An exclusion wins over a path in the same call, so the stage's own test files need a second one.
+  const sets = [[".", ...(readsManual ? [] : exceptManual), ...(testFiles ? [exceptTests] : [])]];
+  if (testFiles?.length > 0) sets.push(testFiles);
+  const files = sets.map((paths) => git("ls-files", "--stage", "--", ...paths));
+  const isClean = (paths) =>
+    git("status", "--porcelain", "--untracked-files=normal", "--", ...paths) === "";
+  if (!files.every(Boolean) || !sets.every(isClean)) return null;
   const settings = Object.entries(process.env).filter(([name]) => name.startsWith("PACIOLI_"));
   const inputs = JSON.stringify([files, process.version, settings.sort()]);
   return createHash("sha256").update(inputs).digest("hex");
@@ -106,8 +111,8 @@ function refuse(why) {
 
 /**
  * Resolves with whether all chosen stages have passed.
- * @param stages - `{ command, readsManual, alone }` by name, in starting order. Stages with `alone` would
- *   disturb others, so they run last and one at a time.
+ * @param stages - `{ command, readsManual, testFiles, alone }` by name, in starting order. With `testFiles`, a stage
+ *   reads no other `*.test.ts`. Stages with `alone` would disturb others, so they run last and one at a time.
  * @param only - Names of the stages to run, even if they have passed before. Without any, all are chosen.
  * @param jobs - How many stages run at once. If several do, each writes to a file in the folder `logs`.
  * @param record - Path of the record, which git must ignore. Without it every run starts anew.

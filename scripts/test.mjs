@@ -3,9 +3,10 @@
 // Without such arguments, a nightly or release run goes through its stages, or through those that --stage=NAME names.
 // --jobs=N runs that many stages at once, and --list prints the stages as JSON.
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, globSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { crc32 } from "node:zlib";
 import { runStages } from "./stages.mjs";
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
@@ -90,38 +91,58 @@ const script = (name, ...args) => [process.execPath, join("scripts", name), ...a
 const simulate = (set) => ["bash", ".ci/simulate", set];
 const tests = (stage, ...args) =>
   script("test.mjs", `--${tier}`, ...args, `--outputFile.json=${join(logs, `${stage}.json`)}`);
-const withoutManual = (command) => ({ command, readsManual: false });
+const tool = (command, ...testFiles) => ({ command, readsManual: false, testFiles });
 
 const logs = join("build", "stages");
 
-/** As stages of their own, these files need no repeat when another file fails or the manual changes. */
+/** As stages of their own, these files need no repeat when the manual changes. */
 const [booksModel, life] = ["test/books/model.test.ts", "test/life/life.test.ts"];
-const shards = [1, 2, 3, 4, 5, 6].map((shard, _, { length }) => {
-  const files = [`--shard=${shard}/${length}`, `--exclude=${booksModel}`, `--exclude=${life}`];
-  return [`tests-${shard}`, { command: tests(`tests-${shard}`, ...files) }];
-});
+const shardCount = 12;
+
+/** A file's name decides its shard, so a new or repaired test leaves the results of the other shards alone. */
+function shards() {
+  const files = globSync("{src,test}/**/*.test.ts")
+    .map((path) => path.replaceAll("\\", "/"))
+    .filter((path) => path !== booksModel && path !== life)
+    .sort();
+  // These tests inspect the project itself, and with it other test files.
+  const { project, ...numbered } = Object.groupBy(files, (path) =>
+    /^test\/(docs\/|support\/|[^/]+$)/.test(path) ? "project" : (crc32(path) % shardCount) + 1,
+  );
+  const stages = Object.entries(numbered).map(([shard, own]) => {
+    const sanitized = own.includes("test/native/sanitizers.test.ts")
+      ? ["test/books/kernel.test.ts"]
+      : [];
+    const name = `tests-${shard}`;
+    return [name, { command: tests(name, ...own), testFiles: [...own, ...sanitized] }];
+  });
+  return {
+    ...Object.fromEntries(stages),
+    "tests-project": { command: tests("tests-project", ...project) },
+  };
+}
 
 /** The longest stages come first: one that began last would leave the other processors idle. */
-const release = {
-  coverage: withoutManual(simulate("coverage")),
-  "simulator-canaries": withoutManual(simulate("canaries")),
-  life: withoutManual(tests("life", life)),
-  exhaustive: withoutManual(script("exhaustive.mjs")),
-  ...Object.fromEntries(shards),
-  "books-model": withoutManual(tests("books-model", booksModel)),
-  "fresh-seeds": withoutManual(simulate("fresh")),
-  "power-cuts": withoutManual(script("power-cuts.mjs")),
-  "backup-seeds": withoutManual(simulate("backups")),
+const release = () => ({
+  coverage: tool(simulate("coverage")),
+  "simulator-canaries": tool(simulate("canaries")),
+  life: tool(tests("life", life), life),
+  exhaustive: tool(script("exhaustive.mjs")),
+  "books-model": tool(tests("books-model", booksModel), booksModel),
+  ...shards(),
+  "fresh-seeds": tool(simulate("fresh")),
+  "power-cuts": tool(script("power-cuts.mjs")),
+  "backup-seeds": tool(simulate("backups")),
   "wine-clone": { command: script("systems/wine-clone.mjs") },
-  model: withoutManual(script("model.mjs")),
-  "exhaustive-canaries": withoutManual(script("exhaustive.mjs", "--canaries")),
-  "fixed-seeds": withoutManual(simulate("fixed")),
+  model: tool(script("model.mjs"), "test/model/replay.test.ts"),
+  "exhaustive-canaries": tool(script("exhaustive.mjs", "--canaries")),
+  "fixed-seeds": tool(simulate("fixed")),
   checks: { command: ["npm", "run", "check"] },
   // Its `npm pack` rewrites dist/, which the other stages run.
-  matrix: { command: script("matrix.mjs"), alone: true },
+  matrix: { command: script("matrix.mjs"), testFiles: [], alone: true },
   // It rewrites prebuilt/, shares Wine with wine-clone, and does not reserve its ports.
   systems: { command: script("systems.mjs"), alone: true },
-};
+});
 const alsoNightly = [
   "simulator-canaries",
   "fresh-seeds",
@@ -130,13 +151,16 @@ const alsoNightly = [
   "matrix",
   "systems",
 ];
-const nightly = {
-  tests: { command: tests("tests") },
-  ...Object.fromEntries(alsoNightly.map((name) => [name, release[name]])),
-};
+function nightly() {
+  const stages = release();
+  return {
+    tests: { command: tests("tests") },
+    ...Object.fromEntries(alsoNightly.map((name) => [name, stages[name]])),
+  };
+}
 
 function main() {
-  const stages = { nightly, release }[tier];
+  const stages = { nightly, release }[tier]?.();
   if (stages === undefined) {
     const selectsFiles = given.length > 0 && !given[0].startsWith("-");
     return (tier === "long" || check()) && vitest(selectsFiles ? "" : tier, given);

@@ -3,7 +3,15 @@
  * on the files that it reads. Each test has a small repository, and lines of shell as its stages.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -125,6 +133,25 @@ test("a change to the manual voids only its readers, and the report names each r
   expect(run()).toBe("b 0");
 });
 
+test("a change to a test file voids only the stages that read it", () => {
+  const others = {
+    b: { ...shell("true"), testFiles: ["test/b.test.ts"] },
+    c: { ...shell("true"), testFiles: [] },
+  };
+  const change = (path: string) => {
+    write(path, "changed");
+    commit();
+    return run("true", { others });
+  };
+  write("test/b.test.ts");
+  expect(change("src/a.test.ts")).toBe("abc 0");
+  expect(change("test/other.test.ts")).toBe("a 0");
+  write("test/b.test.ts", "changed");
+  expect(run("true", { others })).toBe("ab 0");
+  expect(change("test/b.test.ts")).toBe("ab 0");
+  expect(change("test/helper.ts")).toBe("abc 0");
+});
+
 test("a changed working copy neither uses the record nor adds to it", () => {
   expect(run("false")).toBe("abc 1");
   write("new");
@@ -165,9 +192,24 @@ test("two jobs run two stages at once with a log each, and a stage that must be 
   expect(run("true", { others })).toBe("b 0");
 });
 
-test("a release stage that claims not to read the manual imports no file that names a page", () => {
+function releaseStages() {
   const list = execFileSync(process.execPath, ["scripts/test.mjs", "--release", "--list"]);
-  const stages = Object.values<{ command: string[]; readsManual?: false }>(JSON.parse(`${list}`));
+  return Object.values<{ command: string[]; readsManual?: false; testFiles?: string[] }>(
+    JSON.parse(`${list}`),
+  );
+}
+
+test("every test file runs in exactly one release stage, which counts it among its inputs", () => {
+  const stages = releaseStages();
+  const filesOf = (command: string[]) => command.filter((word) => word.endsWith(".test.ts"));
+  const all = globSync("**/*.test.ts", { exclude: ["node_modules", "build"] });
+  expect(stages.flatMap(({ command }) => filesOf(command)).sort()).toEqual(all.sort());
+  for (const { command, testFiles = filesOf(command) } of stages)
+    expect(testFiles).toEqual(expect.arrayContaining(filesOf(command)));
+});
+
+test("a release stage that claims not to read the manual imports no file that names a page", () => {
+  const stages = releaseStages();
   const files = new Set(
     stages
       .flatMap(({ command, readsManual = true }) => (readsManual ? [] : command.slice(1)))
