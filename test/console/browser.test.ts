@@ -18,22 +18,12 @@ import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { launchChromium } from "./chromium.ts";
 import { fillOldBooks, numbers } from "./old-books.ts";
 import { barsOf, captionAt, lineAt } from "./plots.ts";
-import { openTab, userOf } from "./user.ts";
+import { chart, lines } from "./small-books.ts";
+import { openTab, userOf, visitorOf } from "./user.ts";
 
 const html = `<img src=x onerror="document.title='run'"><script>alert(1)</script>`;
 const oddName = "wallets:<i>a/b?c#d&e=%41";
 const oddKey = "<i>../?#&+%";
-const chart = {
-  zone: "Europe/Berlin",
-  currencies: { USD: 2, JPY: 0 },
-  accounts: {
-    bank: { type: "asset" },
-    fees: { type: "income" },
-    costs: { type: "expense" },
-    "wallets:*": { type: "liability" },
-  },
-} as const;
-const lines = (debit: string, credit: string, amount: string) => [{ debit, credit, amount }];
 const connect = ({ port }: ServerProcess) =>
   createClient({ cluster_id: 0n, replica_addresses: [String(port)] });
 
@@ -100,27 +90,13 @@ afterAll(async () => {
 });
 
 const { shown, press, follow, search, download } = userOf(() => page);
-
-async function open(place: string, origin = url): Promise<string> {
-  await page.goto(`${origin}/#/${place}`);
-  return shown();
-}
+const { open, look, figureLinks, expectBehind } = visitorOf(
+  () => page,
+  () => url,
+);
 
 const printed = (money: string) =>
   Number.parseFloat(money).toLocaleString("en-US", { minimumFractionDigits: 2 }).replace("-", "−");
-
-const figureLinks = (within: string) =>
-  page.evaluate<[place: string, figure: string][]>(
-    `[...document.querySelectorAll("${within} td.number a")].map((a) => [a.hash.slice(2), a.text])`,
-  );
-
-/** The page repeats the figure, and its entries add up to it. */
-async function expectBehind(place: string, figure: string): Promise<void> {
-  expect(/(\S+) USD Date .*Total (.*)/.exec(await open(place))?.slice(1), place).toEqual([
-    figure,
-    figure,
-  ]);
-}
 
 async function expectAccessible(): Promise<void> {
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe.source);
@@ -134,11 +110,6 @@ async function expectAccessible(): Promise<void> {
   expect
     .soft(await page.evaluate("document.documentElement.scrollWidth - innerWidth"), page.url())
     .toBeLessThanOrEqual(0);
-}
-
-async function look(width: number, colorScheme: "light" | "dark"): Promise<void> {
-  await page.setViewportSize({ width, height: 800 });
-  await page.emulateMedia({ colorScheme });
 }
 
 /** The demo's figures depend on today's date. */
@@ -413,113 +384,6 @@ test("the entries behind a figure leave out a reversal with its original", async
   expect(await follow("Income statement")).toContain("Without kind=end");
 });
 
-/** Loan 3 has an empty product, and loan 4 has none. The refund takes its project from the entry that it reverses. */
-async function fillLender(book: string): Promise<Books> {
-  const books = await openBooks(client, { book });
-  await books.define({
-    ...chart,
-    accounts: {
-      ...chart.accounts,
-      "loans:*:principal": { type: "asset" },
-      "loans:*:interest": { type: "income" },
-    },
-  });
-  for (const [at, product] of ["car", "home", "", undefined].entries()) {
-    const [loan, size] = [`loans:${at + 1}`, at + 1];
-    if (product !== undefined) await books.update(loan, { tags: { product } });
-    const lent = lines(`${loan}:principal`, "bank", `${size}000 USD`);
-    await books.post(`lent-${size}`, { date: "2024-02-01", lines: lent });
-    await books.post(`paid-${size}`, {
-      date: "2024-03-01",
-      tags: size < 3 ? { project: "web" } : {},
-      lines: [
-        ...lines("bank", `${loan}:principal`, `${size}00 USD`),
-        ...lines("bank", `${loan}:interest`, `${size}0 USD`),
-      ],
-    });
-  }
-  const refund = lines("loans:1:interest", "bank", "3 USD");
-  await books.post("refund", { date: "2024-03-02", reverses: "paid-1", lines: refund });
-  return books;
-}
-
-const march = "from=2024-03-01&through=2024-03-31";
-
-test("the form finds what a product earned in a month, and how its principal moved", async () => {
-  await fillLender("lender");
-  const show = async () => {
-    await press("Show");
-    return shown();
-  };
-  await open(`income?book=lender&${march}`);
-  await page.getByLabel("Divide by").selectOption({ label: "product (account tag)" });
-  expect(await show()).toMatch(
-    /Net income 97.00 Empty product 30.00 car 7.00 home 20.00 No product 40.00 .* loans:1:interest car 7.00/,
-  );
-  await page.getByLabel("Levels").fill("1");
-  await page.getByLabel("Divide by").selectOption({ label: "Another entry tag…" });
-  await page.getByLabel("Name of the tag").fill("project");
-  await show();
-  expect(await follow("By month")).toContain("loans web 27.00 27.00 loans No project 70.00 70.00");
-  expect(await download()).toMatch(
-    /^.*\nloans,.*,web,true,27.00\s+loans,.*,,false,70.00\s+,total income/,
-  );
-
-  await follow("Trial balance");
-  await look(390, "light");
-  onTestFinished(() => look(1280, "light"));
-  await press("Filter or divide");
-  await page.getByLabel("Only accounts", { exact: true }).fill("loans:*:principal");
-  await page.getByLabel("Only accounts tagged").fill("product=car");
-  const moved = "Opening balance 1,000.00 Debits 0.00 Credits 100.00 Closing balance 900.00";
-  expect(await show()).toContain(moved);
-  expect(await shown()).not.toContain("general ledger");
-  await look(1280, "light");
-  expect(await download()).toMatch(/\nloans:1:principal,asset,1000.00,0.00,100.00,900.00,.*\s+,/);
-  expect(await open(page.url().replace(/.*#\/trial-balance/, "balance-sheet"))).toContain(moved);
-  await page.getByLabel("Only entries tagged").fill("project");
-  expect(await show()).toContain("must be NAME=VALUE");
-  expect(await follow("Clear")).toContain("bank");
-});
-
-test("a filter that finds nothing says what to try", async () => {
-  const books = await fillLender("misled");
-  await books.post("cash", { lines: lines("bank", "wallets:ada:cash", "1 USD") });
-  expect(await open("income?book=misled&tag=product=car")).toContain(
-    "No entry in this report has product=car; check the spelling, or use “Only accounts tagged”.",
-  );
-  expect(await open("income?book=misled&accountTag=product=cars")).toContain(
-    "No account in this report has product=cars; check the spelling, or use “Only entries tagged”.",
-  );
-  expect(await open("income?book=misled&match=principal")).toContain(
-    "No account of the chart matches principal; try loans:*:principal",
-  );
-  for (const offer of ["loans:*:principal", "wallets:*", "wallets:*:cash"])
-    await page.locator(`#offers-match [value="${offer}"]`).waitFor({ state: "attached" });
-  expect(await open("account?book=misled&name=principal")).toContain(
-    "The chart has no account principal; check the spelling",
-  );
-});
-
-test("the entries behind a filtered figure obey its filters, with the tags of its moment", async () => {
-  const books = await fillLender("retagged");
-  const figures = new Map<string, string>();
-  for (const [report, within] of [
-    ["income?byAccountTag=product", "tbody:last-of-type"],
-    ["income?byTag=project&depth=1", "tbody:last-of-type"],
-    ["balance-sheet?match=loans:*:principal&tag=project=web&accountTag=product=car", "tbody"],
-    ["balance-sheet?match=loans:*:principal&depth=1", ".section"],
-  ] as const) {
-    await open(`${report}&book=retagged&${march}`);
-    for (const [place, figure] of await figureLinks(within)) figures.set(place, figure);
-  }
-  expect([...figures.values()]).toEqual(
-    expect.arrayContaining(["7.00", "30.00", "40.00", "27.00", "70.00", "−100.00", "9,000.00"]),
-  );
-  await books.update("loans:4", { tags: { product: "car" } });
-  for (const [place, figure] of figures) await expectBehind(place, figure);
-});
-
 test("a long report says that it is loading, and leaving the page cancels it", async () => {
   await page.route("**/reports/**", () => {}, { times: 1 });
   await page.goto(`${url}/#/income?byTag=shop`);
@@ -527,19 +391,6 @@ test("a long report says that it is loading, and leaving the page cancels it", a
   const cancelled = page.waitForEvent("requestfailed", (sent) => sent.url().includes("byTag=shop"));
   await Promise.all([cancelled, follow("Entries")]);
   await page.unrouteAll();
-});
-
-test("the totals of values cover the rows that a long report has not shown yet", async () => {
-  const books = await openBooks(client, { book: "many" });
-  await books.define(chart);
-  await books.update("wallets:w99", { tags: { tier: "gold" } });
-  const paid = (at: number) => ({ lines: lines("bank", `wallets:w${at}`, "1.00 USD") });
-  await Promise.all(Array.from({ length: 510 }, (_, at) => books.post(`k${at}`, paid(at))));
-  const text = await open("balance-sheet?book=many&byAccountTag=tier");
-  expect(text).toMatch(/Liabilities 510.00 gold 1.00 No tier 509.00 .* 11 more rows/);
-  expect(text).not.toContain("wallets:w99 ");
-  await press("Show more");
-  expect(await shown()).toContain("wallets:w99 gold 1.00");
 });
 
 test("a group shows its title, tags and freeze, and hands its tags down", async () => {

@@ -57,3 +57,33 @@ export function userOf(tab: () => Page) {
 
   return { shown, untilShown, press, follow, search, download };
 }
+
+/** A user who goes to the places of one gateway, and checks the figures there. */
+export function visitorOf(tab: () => Page, gateway: () => string) {
+  const { shown } = userOf(tab);
+
+  async function open(place: string, origin = gateway()): Promise<string> {
+    await tab().goto(`${origin}/#/${place}`);
+    return shown();
+  }
+
+  async function look(width: number, colorScheme: "light" | "dark"): Promise<void> {
+    await tab().setViewportSize({ width, height: 800 });
+    await tab().emulateMedia({ colorScheme });
+  }
+
+  const figureLinks = (within: string) =>
+    tab().evaluate<[place: string, figure: string][]>(
+      `[...document.querySelectorAll("${within} td.number a")].map((a) => [a.hash.slice(2), a.text])`,
+    );
+
+  /** The page repeats the figure, and its entries add up to it. */
+  async function expectBehind(place: string, figure: string): Promise<void> {
+    expect(/(\S+) USD Date .*Total (.*)/.exec(await open(place))?.slice(1), place).toEqual([
+      figure,
+      figure,
+    ]);
+  }
+
+  return { open, look, figureLinks, expectBehind };
+}
