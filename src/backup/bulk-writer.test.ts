@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { needs } from "../../test/support/systems.ts";
+import { platform } from "../native/system/platform.ts";
 
 /** What the file system does with Direct I/O. The real flag is left out, so that any temporary folder will do. */
 const direct = vi.hoisted(() => ({ open: "", write: "", shortAt: 0, writes: 0 }));
@@ -42,7 +43,7 @@ const { BulkWriter, bulkBytes } = await import("./bulk-writer.ts");
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-bulk-"));
 const content = randomBytes(3 * bulkBytes + 77);
-const hasDirectIo = constants.O_DIRECT !== undefined;
+const hasDirectIo = platform.directIo;
 
 beforeEach(() => {
   Object.assign(direct, { open: "", write: "", shortAt: 0, writes: 0 });

@@ -11,6 +11,7 @@ import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "../native/addon.ts";
 import { codeOf } from "../native/system/file-errors.ts";
 import { allocatePages } from "../native/system/memory.ts";
+import { platform } from "../native/system/platform.ts";
 import type { OpenFile } from "./host.ts";
 
 /** Opening a pipe would otherwise wait for a writer. */
@@ -23,8 +24,9 @@ const freeBuffers: Uint8Array[] = [];
 
 export async function openForDiskReads(path: string): Promise<OpenFile> {
   const plain = await open(path, readFlags);
-  const flag: number | undefined = constants.O_DIRECT;
-  let direct = flag === undefined ? null : await open(path, readFlags | flag).catch(() => null);
+  let direct = platform.directIo
+    ? await open(path, readFlags | constants.O_DIRECT).catch(() => null)
+    : null;
   if (direct === null) loadAddon()?.fileDropCached(plain.fd);
   return {
     stat: () => plain.stat(),

@@ -20,9 +20,8 @@ const files: Files = {
     if (purpose === "create") return withFlush(await open(path, "wx", 0o600));
     if (purpose === "read") return open(path, readFlags);
     if (purpose === "check") return openForDiskReads(path);
-    const direct: number | undefined = constants.O_DIRECT;
-    if (direct === undefined) throw Object.assign(new Error("no Direct I/O"), { code: "EINVAL" });
-    return open(path, constants.O_WRONLY | direct);
+    if (!platform.directIo) throw Object.assign(new Error("no Direct I/O"), { code: "EINVAL" });
+    return open(path, constants.O_WRONLY | constants.O_DIRECT);
   },
   stat: (path) => statSync(path, { throwIfNoEntry: false }) ?? null,
   list: (path) => readdir(path),

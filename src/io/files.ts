@@ -130,8 +130,7 @@ function statusOf(path: string): Stats | null {
 }
 
 function open(path: string, directIo: boolean, readOnly: boolean, creates: boolean): number {
-  const direct: number | undefined = constants.O_DIRECT;
-  if (directIo && direct === undefined) {
+  if (directIo && !platform.directIo) {
     throw new DataFileError(
       DataFileErrorCode.noDirectIo,
       `This platform has no Direct I/O; ${directIoAdvice}`,
@@ -141,7 +140,7 @@ function open(path: string, directIo: boolean, readOnly: boolean, creates: boole
     (readOnly ? constants.O_RDONLY : constants.O_RDWR) |
     (creates ? constants.O_CREAT | constants.O_EXCL : 0);
   try {
-    return openSync(path, flags | (directIo ? direct : 0), 0o600);
+    return openSync(path, flags | (directIo ? constants.O_DIRECT : 0), 0o600);
   } catch (error) {
     const code = codeOf(error);
     if (creates && (code === "ENOENT" || code === "ENOTDIR")) throw noFolder(path);

@@ -34,7 +34,7 @@ function program(system: string, setUp: string, body: string, env: object = {}) 
     require("node:module").syncBuiltinESMExports();
     (async () => {
       const { platform, platformRules } = await import(${built("dist/native/system/platform.js")});
-      Object.assign(platform, platformRules("${system}"));
+      Object.assign(platform, platformRules("${system}", ${system === "win32" ? "fs.constants.O_DIRECT" : "undefined"}));
       const { openBooks } = await import(${built("dist/books/index.js")});
       const open = async (path = "shop.pacioli") => {
         const books = await openBooks(path, { onFailure: (error) => console.log(error.message) });
@@ -89,6 +89,19 @@ test("a ledger in memory reuses no pages that the system has not zeroed", () => 
     first.release();
     console.log("" + new MemoryIo().allocate(64).bytes[0]);`;
   expect(program("darwin", "addon.discard = () => {};", body).stdout).toBe("0\n");
+});
+
+test("on Windows, a ledger and its backup use no Direct I/O, although Node.js has the flag", () => {
+  const setUp = `
+    for (const [calls, name] of [[fs, "openSync"], [fs.promises, "open"]]) {
+      const call = calls[name];
+      calls[name] = (path, flags, mode) => {
+        if (flags & fs.constants.O_DIRECT) console.log("direct: " + path);
+        return call(path, flags, mode);
+      };
+    }`;
+  const body = `const books = await open(); await post(books); await books.backup("copy"); await books.close();`;
+  expect(program("win32", setUp, `${openOnce} ${body}`).stdout).toBe("");
 });
 
 test("on Windows, files get their names without hard links and despite a virus scanner", () => {

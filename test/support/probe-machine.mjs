@@ -13,7 +13,9 @@ import { getSystemErrorName } from "node:util";
 
 const require = createRequire(import.meta.url);
 const addonPath = join(import.meta.dirname, "..", "..", "build", "pacioli.node");
-const { O_CREAT, O_DIRECT, O_RDWR } = fs.constants;
+const { O_CREAT, O_RDWR } = fs.constants;
+/** Pacioli does not use the flag of Windows. */
+const O_DIRECT = process.platform === "win32" ? undefined : fs.constants.O_DIRECT;
 
 function withFile(path, flags, use) {
   const fd = fs.openSync(path, O_CREAT | O_RDWR | flags);

@@ -30,6 +30,7 @@ import { loadAddon, type NativeAddon } from "../addon.ts";
 import { codeOf, unsyncedWrites } from "./file-errors.ts";
 import { flushSync } from "./flush.ts";
 import { allocatePages } from "./memory.ts";
+import { platform } from "./platform.ts";
 
 export interface CheckedFile {
   /** The descriptor for reads: `fd`, or a second descriptor, which the caller closes. */
@@ -174,11 +175,10 @@ function unchecked(path: string, reason: string): string {
 
 /** Opens the file again for direct reads; null if they are not supported. */
 function openDirect(path: string): number | null {
-  const flag: number | undefined = constants.O_DIRECT;
-  if (flag === undefined) return null;
+  if (!platform.directIo) return null;
   let fd: number;
   try {
-    fd = openSync(path, constants.O_RDONLY | flag);
+    fd = openSync(path, constants.O_RDONLY | constants.O_DIRECT);
   } catch {
     return null;
   }

@@ -1,5 +1,4 @@
 // @module-tag quick
-import { constants } from "node:fs";
 import { expect, test } from "vitest";
 import { platform, platformRules } from "./platform.ts";
 
@@ -15,7 +14,7 @@ test("systems without Direct I/O run through the page cache by default", () => {
     posixShell: true,
     stopsBySignal: true,
   });
-  expect(platformRules("win32", undefined)).toEqual({
+  expect(platformRules("win32", 0x200_0000)).toEqual({
     directIo: false,
     syncsFolders: false,
     hidesFlushErrors: false,
@@ -27,5 +26,5 @@ test("systems without Direct I/O run through the page cache by default", () => {
     stopsBySignal: false,
   });
   expect(platformRules("linux", 0x4000).directIo).toBe(true);
-  expect(platform.directIo).toBe(constants.O_DIRECT !== undefined);
+  expect(platform.directIo).toBe(process.platform === "linux");
 });

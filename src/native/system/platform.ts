@@ -3,7 +3,7 @@
  *
  * | | Linux | macOS | Windows |
  * |---|---|---|---|
- * | Writes around the page cache | O_DIRECT | F_NOCACHE only drops pages: not used | not through Node.js |
+ * | Writes around the page cache | O_DIRECT | F_NOCACHE only drops pages: not used | the addon cannot check it: not used |
  * | Making a write durable | fdatasync | F_FULLFSYNC (flush.ts) | FlushFileBuffers |
  * | Making a new name durable | fsync of its folder | the same | the same, if the file system allows it |
  * | Asking a process to stop | SIGTERM | SIGTERM | no signal does: SIGTERM ends it at once |
@@ -11,7 +11,7 @@
 import { constants } from "node:fs";
 
 export interface PlatformRules {
-  /** Direct I/O is available, and servers use it unless it is disabled. */
+  /** Direct I/O is available, and servers use it unless it is disabled. Ask here before you use `O_DIRECT`. */
   readonly directIo: boolean;
   /** Every folder can be synced. Otherwise it is only tried. */
   readonly syncsFolders: boolean;
@@ -33,12 +33,12 @@ export interface PlatformRules {
 
 /**
  * @param name - As in `process.platform`.
- * @param directFlag - The O_DIRECT flag of `open`; undefined if the system has none.
+ * @param directFlag - The O_DIRECT flag of `open`; undefined if the system has none. Node.js also has one on Windows.
  */
 export function platformRules(name: string, directFlag: number | undefined): PlatformRules {
   const windows = name === "win32";
   return {
-    directIo: directFlag !== undefined,
+    directIo: !windows && directFlag !== undefined,
     syncsFolders: !windows,
     hidesFlushErrors: name === "darwin",
     openFilesKeepNames: windows,
