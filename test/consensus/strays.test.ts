@@ -153,6 +153,7 @@ test("a stray that was rejected cannot refuse a file with its next start", () =>
   stray.stop();
   connect(cluster, other);
   expectWhole(cluster, original);
+  expect(primary.replica.watch.isStranger(original.index)).toBe(false);
 });
 
 test.each([2, 3])("a clone that contends with its original stops none of %i replicas", (count) => {

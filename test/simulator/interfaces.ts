@@ -131,6 +131,11 @@ export interface ReplicaView {
   readonly commitMin: number;
   readonly commitMax: number;
   /**
+   * It runs 0.6.0 at a level that lacks some operations of books. If it still takes itself for the primary, it evicts a
+   * client that rightly uses them since a raise. This release judges no request below level 8.
+   */
+  readonly mayMisjudge?: boolean;
+  /**
    * Executes a read-only operation of the state machine on the present state, outside of the log:
    * only in `Load.finish`. The result is the body of the reply, valid until the next call.
    */

@@ -1,6 +1,7 @@
 /** The state of a replica that clients, workload and checkers may see. */
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { ReplicaView } from "./interfaces.ts";
+import { thisRelease } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { StateQuery } from "./state-query.ts";
 
@@ -36,6 +37,10 @@ export class View implements ReplicaView {
   }
   get commitMax(): number {
     return this.place.parts?.replica.commitMax ?? 0;
+  }
+  get mayMisjudge(): boolean {
+    const { launch, parts } = this.place;
+    return launch.release !== thisRelease && parts?.storage.settings.level.takesBundles === false;
   }
   query(operation: number, body: Uint8Array): Uint8Array {
     const query = new StateQuery(this.place, this.advance);

@@ -22,7 +22,7 @@ import { roles, type World } from "../interfaces.ts";
 import { exponential } from "../streams.ts";
 import { reasonName, requestText } from "../words.ts";
 import type { Workload } from "../workload/workload.ts";
-import { drawRelease, type Manners, offence, stray } from "./mischief.ts";
+import { drawRelease, isMisjudged, type Manners, offence, stray } from "./mischief.ts";
 import { ClientSession, Heard } from "./session.ts";
 import { ClientWindow } from "./window.ts";
 
@@ -344,7 +344,7 @@ export class Client {
       world.fail(`replica ${replica} sent to client ${session.name} ${heard}`);
     }
     if (heard === Heard.answered) this.onAnswer(request!);
-    else if (heard === Heard.evicted) this.onEviction(session);
+    else if (heard === Heard.evicted) this.onEviction(session, replica);
     else if (this.window !== null && message[frame.at.command] === Command.reply)
       this.onWindowReply(this.window, message);
   }
@@ -382,7 +382,7 @@ export class Client {
     return off === 0 ? pause : pause + manners.beatUs - off;
   }
 
-  private onEviction(session: ClientSession): void {
+  private onEviction(session: ClientSession, replica: number): void {
     const { world, checkers, counts } = this.house;
     const { evictedFor } = session;
     if (evictedFor === 1) {
@@ -395,7 +395,7 @@ export class Client {
       if (checkers.sessions.has(session.name, session.session)) {
         world.fail(`client ${session.name} was told that session ${session.session} is old`);
       }
-    } else if (evictedFor !== this.evictionDue) {
+    } else if (evictedFor !== this.evictionDue && !isMisjudged(world, replica, evictedFor)) {
       const due = this.evictionDue;
       const not = due === 0 ? "without having given one" : `not for ${reasonName(due)}`;
       world.fail(`client ${session.name} was evicted for ${reasonName(evictedFor)}, ${not}`);

@@ -8,12 +8,15 @@
  *
  * Each seed draws its own rate of them.
  */
+
 import type { Prng } from "../../../src/core/prng.ts";
 import { releaseNumber } from "../../../src/protocol/release.ts";
+import { EvictionReason } from "../../../src/protocol/status.ts";
 import { resealHeader } from "../../../src/wire/build.ts";
 import { requestHeader } from "../../../src/wire/header.ts";
 import { encodeMultiBatch } from "../../reference/codec.ts";
 import { Operation } from "../../reference/operations.ts";
+import type { World } from "../interfaces.ts";
 import type { ClientSession } from "./session.ts";
 
 export interface Manners {
@@ -152,4 +155,11 @@ function wrongRegistration(session: ClientSession, random: Prng): Offence {
   if (greedy) body[0] = 1;
   const request = session.build(Operation.register, body, 0, 0, noParent);
   return { request, reason: greedy ? 5 : 6 };
+}
+
+/** Whether an eviction that no offence explains is the known fault of 0.6.0. */
+export function isMisjudged(world: World, replica: number, reason: number): boolean {
+  return (
+    reason === EvictionReason.invalidRequestOperation && world.replica(replica).mayMisjudge === true
+  );
 }

@@ -45,6 +45,7 @@ import {
 } from "./facts.ts";
 import { watchFirstCopies } from "./first-copy.ts";
 import { type ClientLibrary, currentClient } from "./libraries.ts";
+import { isMisjudged } from "./mischief.ts";
 
 /** The state that all programs of a seed share. */
 export interface ProgramHouse {
@@ -248,10 +249,13 @@ export class Program {
     if (command === Command.reply) checkers.replies.onReply(message);
     if (command !== Command.eviction) return;
     if (hex(message, evictionHeader.at.client) !== this.clientId) return;
-    const reason = message[evictionHeader.at.reason];
+    const reason = message[evictionHeader.at.reason]!;
     world.note(this.name, "end", () => `${this.clientId.slice(0, 8)} evicted for reason ${reason}`);
     counts.evictions += 1;
-    if (checkers.sessions.has(this.clientId, this.session)) {
+    if (
+      checkers.sessions.has(this.clientId, this.session) &&
+      !isMisjudged(world, replica, reason)
+    ) {
       world.fail(`${this.name} was told that its session ${this.session} is gone`);
     }
   }

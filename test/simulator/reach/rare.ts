@@ -10,10 +10,15 @@ export const rare: Readonly<Record<string, string>> = {
   "RepairQueue.leaveLine": "test/storage/repair-line.test.ts",
   "RepairQueue.offer: no": "test/storage/repair.test.ts",
   "RepairQueue.schedule: no": "test/storage/repair-line.test.ts",
+  "NewLog.isOvertakenBy: yes": "test/consensus/commit-anchor.test.ts",
   "NewLog.supply: yes": "test/consensus/without-vote.test.ts",
   "PeerWatch.belongs: no": "test/consensus/odd-file.test.ts",
   "PeerWatch.hasDiverged: yes": "test/consensus/peer-watch.test.ts",
   "PeerWatch.hasOtherHistory: yes": "test/consensus/peer-watch.test.ts",
+  // The bus asks only about a connection from a peer that it should have dialled itself.
+  "PeerWatch.isStranger": "test/consensus/strays.test.ts",
+  "PeerWatch.isStranger: no": "test/consensus/strays.test.ts",
+  "PeerWatch.isStranger: yes": "test/consensus/strays.test.ts",
   "PeerFormats.isOdd": "test/consensus/odd-format.test.ts",
   "PeerWatch.mayLeaveFor: no": "test/consensus/peer-watch.test.ts",
   "PeerFormats.oddText": "test/consensus/odd-format.test.ts",
@@ -47,7 +52,8 @@ export const rare: Readonly<Record<string, string>> = {
   "books: refused as short": "test/books/model.test.ts",
   "books: refused by a name's sum after its list moved it": "test/books/model.test.ts",
   "books: reversal of an old bounce": "test/books/model.test.ts",
-  // Only at level 6 exactly, which few old logs with books have.
+  // Each needs one exact level, which few old logs with books have.
+  "books: marked below level 6": "test/releases/lockstep-level-6.test.ts",
   "books: side below level 7": "test/releases/lockstep-level-7.test.ts",
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
     "test/ledger/status-codes.test.ts",
