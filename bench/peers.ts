@@ -13,6 +13,8 @@
  *   --seconds=X         how long each row of reads in `shop` is timed; default 3
  *   --rest=X            seconds to wait after each database; default 0. A virtual machine can stall its disk while it
  *                       returns the memory of an ended process to its host, which would slow the next database.
+ *                       Requests of 150 to 400 ms, two seconds apart, are the sign. To confirm it, look for
+ *                       `page_reporting_process` in `perf record -a -e 'workqueue:workqueue_execute_*'`.
  *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
  *   --tigerbeetle=PATH  also measures this binary
  *   --generator=NAME    `own` (default), or `tigerbeetle` for that binary's generator of `plain`, without PostgreSQL
