@@ -95,9 +95,17 @@ const tool = (command, ...testFiles) => ({ command, readsManual: false, testFile
 
 const logs = join("build", "stages");
 
-/** As stages of their own, these files need no repeat when the manual changes. */
+/** Each of these files is as long as a shard. */
 const [booksModel, life] = ["test/books/model.test.ts", "test/life/life.test.ts"];
 const shardCount = 12;
+
+/** Whether a test reads other test files or the manual. test/support/stages.test.ts finds readers of the manual that this misses. */
+function inspectsProject(path) {
+  const readsPage = /["`][./]*(docs["/]|[A-Z]+\.md)|\/(page|replacement)\.ts"/;
+  return (
+    /^test\/(docs\/|support\/|[^/]+$)/.test(path) || readsPage.test(readFileSync(path, "utf8"))
+  );
+}
 
 /** A file's name decides its shard, so a new or repaired test leaves the results of the other shards alone. */
 function shards() {
@@ -105,16 +113,15 @@ function shards() {
     .map((path) => path.replaceAll("\\", "/"))
     .filter((path) => path !== booksModel && path !== life)
     .sort();
-  // These tests inspect the project itself, and with it other test files.
   const { project, ...numbered } = Object.groupBy(files, (path) =>
-    /^test\/(docs\/|support\/|[^/]+$)/.test(path) ? "project" : (crc32(path) % shardCount) + 1,
+    inspectsProject(path) ? "project" : (crc32(path) % shardCount) + 1,
   );
   const stages = Object.entries(numbered).map(([shard, own]) => {
     const sanitized = own.includes("test/native/sanitizers.test.ts")
       ? ["test/books/kernel.test.ts"]
       : [];
     const name = `tests-${shard}`;
-    return [name, { command: tests(name, ...own), testFiles: [...own, ...sanitized] }];
+    return [name, tool(tests(name, ...own), ...own, ...sanitized)];
   });
   return {
     ...Object.fromEntries(stages),
