@@ -16,7 +16,7 @@ import { resealHeader } from "../../../src/wire/build.ts";
 import { requestHeader } from "../../../src/wire/header.ts";
 import { encodeMultiBatch } from "../../reference/codec.ts";
 import { Operation } from "../../reference/operations.ts";
-import type { World } from "../interfaces.ts";
+import type { ReplicaView, World } from "../interfaces.ts";
 import type { ClientSession } from "./session.ts";
 
 export interface Manners {
@@ -159,7 +159,9 @@ function wrongRegistration(session: ClientSession, random: Prng): Offence {
 
 /** Whether an eviction that no offence explains is the known fault of 0.6.0. */
 export function isMisjudged(world: World, replica: number, reason: number): boolean {
-  return (
-    reason === EvictionReason.invalidRequestOperation && world.replica(replica).mayMisjudge === true
-  );
+  if (reason !== EvictionReason.invalidRequestOperation) return false;
+  const members = Array.from({ length: world.replicaTotal }, (_, index) => world.replica(index));
+  const levelOf = ({ parts }: ReplicaView): number => parts?.storage.settings.level.number ?? 0;
+  const sender = members[replica]!;
+  return sender.mayMisjudge === true && members.some((member) => levelOf(member) > levelOf(sender));
 }
