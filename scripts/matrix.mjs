@@ -157,8 +157,7 @@ function check(output) {
 /** A git dependency: the working copy as it is. */
 async function commitSource() {
   const folder = join(work, "source");
-  // Git ignores these, and `npm pack` rewrites dist/ meanwhile.
-  const left = new Set(["node_modules", "build", "dist", "prebuilt", "data", ".git"]);
+  const left = new Set(["node_modules", "build", "prebuilt", "data", ".git"]);
   cpSync(root, folder, {
     recursive: true,
     filter: (path) => dirname(path) !== root || !left.has(basename(path)),
@@ -372,9 +371,10 @@ async function sample() {
 }
 
 async function whole() {
-  const [tarball, git] = await Promise.all([
+  // The copy comes first, because `npm pack` rewrites dist/.
+  const git = await commitSource();
+  const [tarball] = await Promise.all([
     packTarball(),
-    commitSource(),
     run(folderOf("tools", { "package.json": {} }), "npm", [
       "install",
       "--ignore-scripts",

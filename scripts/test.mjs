@@ -103,7 +103,8 @@ const shardCount = 12;
 function inspectsProject(path) {
   const readsPage = /["`][./]*(docs["/]|[A-Z]+\.md)|\/(page|replacement)\.ts"/;
   return (
-    /^test\/(docs\/|support\/|[^/]+$)/.test(path) || readsPage.test(readFileSync(path, "utf8"))
+    /^test\/(docs\/|support\/|simulator\/reach\/|[^/]+$)/.test(path) ||
+    readsPage.test(readFileSync(path, "utf8"))
   );
 }
 
