@@ -11,7 +11,7 @@ import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { IntegrityCheck } from "../../src/storage/checkpoint/integrity-check.ts";
-import { blockName } from "../../src/storage/format.ts";
+import { BlockType, blockName } from "../../src/storage/format.ts";
 import type { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { Scrubber } from "../../src/storage/scrubber.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
@@ -50,6 +50,8 @@ class Specimen {
   readonly opLast: number;
   readonly checkpointOp: number;
   private readonly run: CrashRun;
+  /** Several blocks of a run can share a grid block. By the name of each: that of the first, which `inspect` uses. */
+  private readonly firstNames = new Map<string, string>();
 
   /**
    * @param rounds - Of requests, before a clean stop.
@@ -93,6 +95,13 @@ class Specimen {
       storage.open = (root, onDone) => {
         open(root, (error) => {
           blocks.push(...blocksOf(storage.state));
+          for (const part of storage.state.indexes.indexes.flatMap((index) => index.runs)) {
+            const { run } = part;
+            const nameOf = (block: number): string =>
+              blockName(run.refs.address(block), BlockType.run, run.index, block, 1);
+            for (let block = 0; block < part.blocks; block += 1)
+              this.firstNames.set(nameOf(block), nameOf(run.firstSheet(block)));
+          }
           onDone(error);
         });
       };
@@ -112,6 +121,12 @@ class Specimen {
       judge.takeReplies(harness, this.run.clients);
     }
     judge.verify(harness);
+  }
+
+  /** A replica that stops names the run block that it needed, which may be any in the damaged grid block. */
+  withFirstName(cause: string | null): string {
+    const name = /grid block \d+ \([^)]*\)/;
+    return (cause ?? "served").replace(name, (found) => this.firstNames.get(found) ?? found);
   }
 
   flipped(flips: readonly Flip[]): MemoryFileIo {
@@ -225,11 +240,12 @@ function tryFlips(specimen: Specimen, flips: readonly Flip[]): void {
     expect(fate).not.toBe("refuses");
     const served = specimen.served(harness);
     if (fate !== "stops") expect(served).toBe(true);
-    else expect(harness.fatal ?? "served").toContain(places[0]);
+    else expect(specimen.withFirstName(harness.fatal)).toContain(places[0]);
     if (fate === "heals") expect(inspect(disk)).toEqual([]);
   } else {
     expect(fate).toBe("refuses");
-    expect((harness.error ?? harness.fatal)?.toLowerCase()).toContain(places[0]!.toLowerCase());
+    const cause = specimen.withFirstName(harness.error ?? harness.fatal);
+    expect(cause.toLowerCase()).toContain(places[0]!.toLowerCase());
   }
 }
 
@@ -388,7 +404,7 @@ describe("a flipped bit", sweep, () => {
         disk.flip(layout.blockAt(address) + random.below(layout.blockSize), random.below(8));
         expect(scrub(harness, disk)).toEqual([name]);
         if (old.served(harness)) continue;
-        expect(harness.fatal).toContain(name);
+        expect(old.withFirstName(harness.fatal)).toContain(name);
         stopped += 1;
       }
     }
