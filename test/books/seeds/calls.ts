@@ -59,6 +59,8 @@ export class Calls {
   readonly evictions: { readonly client: number; readonly at: number }[] = [];
   /** From a client's first notice of a full disk until its next answered write. */
   readonly fullDisks: (Span & { readonly client: number })[] = [];
+  /** When a client sent a read of books that no program had called, as a `lock` or a replayed `post` does. */
+  readonly ownReads: { readonly client: number; readonly at: number }[] = [];
   readonly chartChanges: (Span & { readonly book: string })[] = [];
   private moment = 0;
 

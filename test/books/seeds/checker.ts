@@ -1,6 +1,6 @@
 /**
  * Judges the calls of a seed by the ledger's own records, after the seed has ended. It knows what docs/client.md promises
- * under "Order of calls", "Evictions" and "Errors", and nothing about the client's code.
+ * under "Order of calls", "Evictions" and "Errors", and the orders in the head of src/client/order.ts.
  *
  * Each entry adds one unit to some balances. So a read shows exactly which of the entries to its account it has seen.
  */
@@ -188,10 +188,15 @@ class Checker {
 
   private staysAhead(read: Read, write: Write): boolean {
     if (read.sentAt > write.calledAt || !this.keepOrder(read, write)) return false;
-    const { reads, writes } = this.calls;
-    const overlapped = reads.filter(
-      (one) => one.caller === read.caller && isOpenAt(one, read.calledAt),
-    );
+    const { reads, writes, ownReads } = this.calls;
+    const isOpen = (one: Read | Write): boolean =>
+      one.caller === read.caller && isOpenAt(one, read.calledAt);
+    // A write that has begun to read holds up later reads of its `Books`, as an earlier read does.
+    const isReading = ({ caller, calledAt }: Write): boolean =>
+      ownReads.some(
+        ({ client, at }) => client === caller.client && calledAt < at && at < read.sentAt,
+      );
+    const overlapped = [...reads.filter(isOpen), ...writes.filter(isOpen).filter(isReading)];
     if (overlapped.length === 0) return true;
     const isBehindWrite = writes.some(
       (one) => one.caller === write.caller && isOpenAt(one, write.calledAt),

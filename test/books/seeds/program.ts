@@ -10,7 +10,7 @@ import type { Queue } from "../../../src/client/queue.ts";
 import { assert } from "../../../src/core/assert.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { RequestError } from "../../../src/core/request-error.ts";
-import { isRead } from "../../../src/protocol/operations.ts";
+import { isOfBooks, isRead } from "../../../src/protocol/operations.ts";
 import { Command, frame, pongClientHeader, requestHeader } from "../../../src/wire/header.ts";
 import { makeTransfer } from "../../reference/make.ts";
 import type { Caller, Calls, Read, Write } from "./calls.ts";
@@ -112,7 +112,10 @@ export class Program {
     if (this.requests.has(checksum)) return;
     this.requests.add(checksum);
     const sentAt = this.calls.now();
-    if (isRead(message[requestHeader.at.operation]!)) {
+    const operation = message[requestHeader.at.operation]!;
+    if (isRead(operation)) {
+      if (isOfBooks(operation) && !text.includes("wallets:"))
+        this.calls.ownReads.push({ client: this.index, at: sentAt });
       for (const [account] of text.matchAll(/wallets:[a-z]\d/g)) {
         const read = this.reads.get(account);
         if (read !== undefined) read.sentAt = Math.min(read.sentAt, sentAt);
