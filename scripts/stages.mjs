@@ -2,14 +2,13 @@
 // and a record lets the next run leave out those that have passed.
 //
 // Invariants:
-// - A result counts only for its inputs: the committed files that the stage reads, the version of Node.js and the
-//   PACIOLI_ variables. A stage reads every file, unless it declares that it does not read the manual, or which test
-//   files it reads.
+// - A result counts only for its inputs: the files of its commit that the stage reads (stage-inputs.mjs), the version
+//   of Node.js and the PACIOLI_ variables.
 // - While a file that a stage reads differs from the commit, its result is neither read nor written.
 // - A result is recorded only if the inputs were the same before the build, before the stage and after it.
 // - A stage loses its old result before it starts, so a failed or interrupted repeat leaves none.
-import { spawn, spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
+import { spawn } from "node:child_process";
+import { hash } from "node:crypto";
 import {
   closeSync,
   existsSync,
@@ -20,32 +19,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { git, isAsIn, readersOf } from "./stage-inputs.mjs";
 
-const exceptManual = [":(exclude)docs/", ":(exclude,glob)*.md"];
-const exceptTests = ":(exclude)*.test.ts";
 const failureLinesMax = 40;
 
-/** Returns the output, or null if git fails. It takes no lock that could disturb a commit. */
-function git(...args) {
-  const { status, stdout } = spawnSync("git", ["--no-optional-locks", ...args], {
-    encoding: "utf8",
-  });
-  return status === 0 ? stdout.trim() : null;
-}
-
-/** Returns a digest of what the stage would test now, or null if no commit describes that. */
-function inputsOf(stage) {
-  const { readsManual = true, testFiles } = stage;
-  // An exclusion wins over a path in the same call, so the stage's own test files need a second one.
-  const sets = [[".", ...(readsManual ? [] : exceptManual), ...(testFiles ? [exceptTests] : [])]];
-  if (testFiles?.length > 0) sets.push(testFiles);
-  const files = sets.map((paths) => git("ls-files", "--stage", "--", ...paths));
-  const isClean = (paths) =>
-    git("status", "--porcelain", "--untracked-files=normal", "--", ...paths) === "";
-  if (!files.every(Boolean) || !sets.every(isClean)) return null;
+/** The report may be published, so it holds only a digest of the variables. */
+function settingsNow() {
   const settings = Object.entries(process.env).filter(([name]) => name.startsWith("PACIOLI_"));
-  const inputs = JSON.stringify([files, process.version, settings.sort()]);
-  return createHash("sha256").update(inputs).digest("hex");
+  return hash("sha256", JSON.stringify(settings.sort()));
 }
 
 function readResults(record) {
@@ -61,11 +42,13 @@ function writeResult(record, name, result) {
 }
 
 /** Returns the results that still count. The record is also the report, so it loses those of other inputs. */
-function resume(record, inputs) {
+function resume(record, reads, recorded) {
   const passed = new Map();
   for (const [name, result] of Object.entries(readResults(record))) {
-    if (inputs[name] === null) continue;
-    if (name in inputs && result.inputs === inputs[name]) passed.set(name, result);
+    if (name in reads && !recorded.has(name)) continue;
+    const isSameSetUp = result.node === process.version && result.settings === settingsNow();
+    if (name in reads && isSameSetUp && isAsIn(result.commit, reads[name]))
+      passed.set(name, result);
     else writeResult(record, name, undefined);
   }
   return passed;
@@ -111,8 +94,8 @@ function refuse(why) {
 
 /**
  * Resolves with whether all chosen stages have passed.
- * @param stages - `{ command, readsManual, testFiles, alone }` by name, in starting order. With `testFiles`, a stage
- *   reads no other `*.test.ts`. Stages with `alone` would disturb others, so they run last and one at a time.
+ * @param stages - `{ command, readsManual, testFiles, alone }` by name, in starting order. Stages with `alone`
+ *   would disturb others, so they run last and one at a time.
  * @param only - Names of the stages to run, even if they have passed before. Without any, all are chosen.
  * @param jobs - How many stages run at once. If several do, each writes to a file in the folder `logs`.
  * @param record - Path of the record, which git must ignore. Without it every run starts anew.
@@ -128,14 +111,13 @@ export async function runStages(stages, { only = [], jobs = 1, logs, record, bui
 
   const runStartedMs = performance.now();
   const commit = git("rev-parse", "HEAD");
-  const inputs = Object.fromEntries(
-    names.map((name) => [name, record ? inputsOf(stages[name]) : null]),
-  );
-  const results = record ? resume(record, inputs) : new Map();
+  const reads = readersOf(stages);
+  const recorded = new Set(names.filter((name) => record && isAsIn(commit, reads[name])));
+  const results = record ? resume(record, reads, recorded) : new Map();
   const chosen = names.filter((name) =>
     only.length > 0 ? only.includes(name) : !results.has(name),
   );
-  const unrecorded = chosen.filter((name) => inputs[name] === null);
+  const unrecorded = chosen.filter((name) => !recorded.has(name));
   if (record && unrecorded.length > 0)
     console.log(
       `these stages read uncommitted files, and will not be recorded: ${unrecorded.join(" ")}`,
@@ -144,12 +126,12 @@ export async function runStages(stages, { only = [], jobs = 1, logs, record, bui
   mkdirSync(logs, { recursive: true });
 
   function changeOf(name) {
-    const hasChanged = inputs[name] !== null && inputsOf(stages[name]) !== inputs[name];
+    const hasChanged = recorded.has(name) && !isAsIn(commit, reads[name]);
     return hasChanged ? "its files changed during the run" : null;
   }
 
   async function run(name) {
-    const isRecorded = inputs[name] !== null;
+    const isRecorded = recorded.has(name);
     const startedMs = performance.now();
     let failure = changeOf(name);
     if (failure === null) {
@@ -161,7 +143,7 @@ export async function runStages(stages, { only = [], jobs = 1, logs, record, bui
     const seconds = secondsSince(startedMs);
     const node = process.version;
     if (isRecorded && failure === null)
-      writeResult(record, name, { commit, node, seconds, inputs: inputs[name] });
+      writeResult(record, name, { commit, node, seconds, settings: settingsNow() });
     results.set(name, { seconds, failure });
     console.log(lineOf(name, { seconds, failure }));
   }

@@ -152,6 +152,58 @@ test("a change to a test file voids only the stages that read it", () => {
   expect(change("test/helper.ts")).toBe("abc 0");
 });
 
+test("a change to a helper voids the stages that can reach it, and all if its users are unknown", () => {
+  const others = {
+    b: { ...shell("true"), testFiles: ["test/b.test.ts"] },
+    c: { ...shell("true"), testFiles: ["test/c.test.ts"] },
+  };
+  const files = {
+    "test/b.test.ts": `import "./b/first.ts"; import "./simulator/driver.ts"; run("b/tool"); run("b/used");`,
+    "test/b/first.ts": `import "../shared/second.ts"; join(folder, "worker.ts");`,
+    "test/shared/second.ts": "",
+    "test/far/worker.ts": "",
+    "test/b/tool.ts": "",
+    "scripts/tool.mjs": `run("b/tool");`,
+    "test/b/used.ts": "",
+    "test/unnamed.ts": `import "./b/used.ts";`,
+    "test/simulator/driver.ts": "",
+    "test/b/data.json": "",
+    "scripts/stages.mjs": "",
+    "test/c.test.ts": "",
+  };
+  for (const [path, text] of Object.entries(files)) write(path, text);
+  commit();
+  expect(run("true", { others })).toBe("abc 0");
+  const voided = {
+    "test/shared/second.ts": "ab",
+    "test/far/worker.ts": "ab",
+    "test/b/tool.ts": "abc",
+    "test/b/used.ts": "abc",
+    "test/unnamed.ts": "abc",
+    "test/simulator/driver.ts": "abc",
+    "test/b/data.json": "abc",
+    "scripts/stages.mjs": "a",
+  };
+  for (const [path, stages] of Object.entries(voided)) {
+    write(path, `${read(path)} `);
+    commit();
+    expect(run("true", { others }), path).toBe(`${stages} 0`);
+  }
+  rmSync(join(folder, "test/far/worker.ts"));
+  commit();
+  expect(run("true", { others })).toBe("abc 0");
+});
+
+test("a result does not count for another Node.js, or if its commit is unknown", () => {
+  expect(run()).toBe("abc 0");
+  const { a, b, c } = JSON.parse(read("build/record"));
+  write(
+    "build/record",
+    JSON.stringify({ a: { ...a, node: "v1" }, b: { ...b, commit: "1".repeat(40) }, c }),
+  );
+  expect(run()).toBe("ab 0");
+});
+
 test("a changed working copy neither uses the record nor adds to it", () => {
   expect(run("false")).toBe("abc 1");
   write("new");
