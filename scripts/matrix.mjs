@@ -6,7 +6,15 @@
 //   --sample   only npm with the tarball, which CI runs
 //   WORD       only the combinations that contain it
 import { spawn } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -187,9 +195,9 @@ const installs = {
   },
   async pnpm(folder, spec) {
     writePackage(folder, spec);
-    const allowed = spec.startsWith("git") ? `onlyBuiltDependencies: ["pacioli@${spec}"]\n` : "";
+    const allowed = spec.startsWith("git") ? `allowBuilds: { "pacioli@${spec}": true }\n` : "";
     writeFileSync(join(folder, "pnpm-workspace.yaml"), `strictDepBuilds: true\n${allowed}`);
-    const pnpm = join(work, "tools/node_modules/pnpm/bin/pnpm.cjs");
+    const pnpm = join(work, "tools/node_modules/pnpm/bin/pnpm.mjs");
     const store = `--store-dir=${join(work, "pnpm-store")}`;
     await run(folder, process.execPath, [pnpm, "install", store], { CXX: "none" });
     return (file) => node(folder, file);
@@ -309,8 +317,12 @@ const uses = {
       module: "esnext",
       moduleResolution: "bundler",
     }),
-  "TypeScript 4.9, node16": () =>
-    typeScript("ts-old", "typescript-4.9", "app.mts", { module: "node16", types: ["node-20"] }),
+  "TypeScript 4.9, node16": () => {
+    // The old declarations refer to "node" themselves, so they must be found under that name.
+    const types = folderOf("projects/ts-old/node_modules/@types");
+    symlinkSync(bin("@types/node-20", ""), join(types, "node"), "junction");
+    return typeScript("ts-old", "typescript-4.9", "app.mts", { module: "node16" });
+  },
   Jest: async () => {
     const folder = folderOf("projects/jest", {
       "package.json": {},

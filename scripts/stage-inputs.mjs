@@ -3,13 +3,14 @@
 // A stage reads every file, with these exceptions:
 // - With `readsManual: false`, it does not read the manual.
 // - With `testFiles`, it reads no other `*.test.ts`, and no helper in test/ that only those others name. Nor does it read
-//   the two scripts that keep the record.
+//   the two scripts that keep the record, or the script of another stage that only scripts/test.mjs names.
 //
 // Invariant: a file counts when in doubt. So does a helper that no file names, because a program may compute its path.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 
+const programPatterns = ["*.ts", "*.mjs", "*.cjs", "*.js"];
 const keepsRecord = ["scripts/stages.mjs", "scripts/stage-inputs.mjs"];
 
 const isManual = (path) => /^docs\/|^[^/]+\.md$/.test(path);
@@ -32,7 +33,7 @@ const listed = (command, ...args) =>
 
 /** Returns the helpers that each program names in a string: by a path, as "power/main", or by a file's name alone. */
 function namedHelpers() {
-  const programs = (listed("ls-files", "*.ts", "*.mjs", "*.cjs", "*.js") ?? []).filter(existsSync);
+  const programs = (listed("ls-files", ...programPatterns) ?? []).filter(existsSync);
   const helpers = new Set(programs.filter(isHelper));
   const byName = Map.groupBy(helpers, (path) => posix.basename(path));
   const namedBy = (file) =>
@@ -51,17 +52,37 @@ function reachedFrom(roots, named) {
   return reached;
 }
 
+/** Whether no program but the list of stages names that script, even in a comment. */
+function isUnnamed(script) {
+  const programs = [...programPatterns, ":!scripts/test.mjs", `:!${script}`];
+  const search = [
+    "--no-optional-locks",
+    "grep",
+    "--quiet",
+    "-F",
+    posix.basename(script),
+    "--",
+    ...programs,
+  ];
+  return spawnSync("git", search).status === 1;
+}
+
 /** Returns, by the name of each stage, a function that says whether the stage reads a path. */
 export function readersOf(stages) {
   const named = namedHelpers();
   const files = [...named.keys()];
   const ofTests = reachedFrom(files.filter(isTest), named);
   const others = files.filter((file) => !ofTests.has(file));
-  const readerOf = ({ readsManual = true, testFiles }) => {
+  const words = new Set(Object.values(stages).flatMap(({ command }) => command));
+  const scripts = files
+    .filter((file) => /^scripts\//.test(file) && words.has(file))
+    .filter(isUnnamed);
+  const readerOf = ({ command, readsManual = true, testFiles }) => {
     const reached = testFiles && reachedFrom([...others, ...testFiles], named);
     return (path) => {
       if (isManual(path)) return readsManual;
       if (!reached) return true;
+      if (scripts.includes(path)) return command.includes(path);
       return isTest(path) || ofTests.has(path) ? reached.has(path) : !keepsRecord.includes(path);
     };
   };

@@ -194,6 +194,22 @@ test("a change to a helper voids the stages that can reach it, and all if its us
   expect(run("true", { others })).toBe("abc 0");
 });
 
+test("a change to a stage's script spares the other stages, unless a program names it", () => {
+  const others = {
+    b: { command: ["sh", "scripts/own.mjs"], testFiles: [] },
+    c: { ...shell("true"), testFiles: [] },
+  };
+  const change = (path: string, text: string) => {
+    write(path, text);
+    commit();
+    return run("true", { others });
+  };
+  expect(change("scripts/own.mjs", "true")).toBe("abc 0");
+  expect(change("scripts/own.mjs", "true 2")).toBe("ab 0");
+  expect(change("scripts/user.mjs", `import "./own.mjs";`)).toBe("abc 0");
+  expect(change("scripts/own.mjs", "true 3")).toBe("abc 0");
+});
+
 test("a result does not count for another Node.js, or if its commit is unknown", () => {
   expect(run()).toBe("abc 0");
   const { a, b, c } = JSON.parse(read("build/record"));
