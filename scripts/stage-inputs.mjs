@@ -3,7 +3,8 @@
 // A stage reads every file, with these exceptions:
 // - With `readsManual: false`, it does not read the manual.
 // - With `testFiles`, it reads no other `*.test.ts`, and no helper in test/ that only those others name. Nor does it read
-//   the two scripts that keep the record, or the script of another stage that only scripts/test.mjs names.
+//   the two scripts that keep the record, or the script of another stage that only scripts/test.mjs names. It reads
+//   .ci/simulate only if its command says so; test/support/stages.test.ts checks that no other program runs that file.
 //
 // Invariant: a file counts when in doubt. So does a helper that no file names, because a program may compute its path.
 import { spawnSync } from "node:child_process";
@@ -11,6 +12,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 
 const programPatterns = ["*.ts", "*.mjs", "*.cjs", "*.js"];
+const seedSets = ".ci/simulate";
 const keepsRecord = ["scripts/stages.mjs", "scripts/stage-inputs.mjs"];
 
 const isManual = (path) => /^docs\/|^[^/]+\.md$/.test(path);
@@ -54,7 +56,7 @@ function reachedFrom(roots, named) {
 
 /** Whether no program but the list of stages names that script, even in a comment. */
 function isUnnamed(script) {
-  const programs = [...programPatterns, ":!scripts/test.mjs", `:!${script}`];
+  const programs = [...programPatterns, seedSets, ":!scripts/test.mjs", `:!${script}`];
   const search = [
     "--no-optional-locks",
     "grep",
@@ -82,7 +84,7 @@ export function readersOf(stages) {
     return (path) => {
       if (isManual(path)) return readsManual;
       if (!reached) return true;
-      if (scripts.includes(path)) return command.includes(path);
+      if (path === seedSets || scripts.includes(path)) return command.includes(path);
       return isTest(path) || ofTests.has(path) ? reached.has(path) : !keepsRecord.includes(path);
     };
   };

@@ -210,6 +210,35 @@ test("a change to a stage's script spares the other stages, unless a program nam
   expect(change("scripts/own.mjs", "true 3")).toBe("abc 0");
 });
 
+test("a change to the sets of seeds voids the stages that run them, and so does one to a script that they call", () => {
+  const others = {
+    b: { command: ["sh", ".ci/simulate"], testFiles: [] },
+    c: { command: ["sh", "scripts/own.mjs"], testFiles: [] },
+  };
+  const change = (path: string, text: string) => {
+    write(path, text);
+    commit();
+    return run("true", { others });
+  };
+  write("scripts/own.mjs", "true");
+  expect(change(".ci/simulate", "true")).toBe("abc 0");
+  expect(change(".ci/simulate", "sh scripts/own.mjs")).toBe("ab 0");
+  expect(change("scripts/own.mjs", "true 2")).toBe("abc 0");
+});
+
+test("only the list of stages runs the sets of seeds", () => {
+  const pattern = /["'/ ]\.ci(\/simulate|["'])/;
+  const namers = globSync([
+    "{src,test,scripts,bench}/**/*.{ts,mjs,cjs,js,sh}",
+    "package.json",
+  ]).filter((path) => pattern.test(readFileSync(path, "utf8")));
+  expect(namers.sort()).toEqual([
+    "scripts/stage-inputs.mjs",
+    "scripts/test.mjs",
+    "test/support/stages.test.ts",
+  ]);
+});
+
 test("a result does not count for another Node.js, or if its commit is unknown", () => {
   expect(run()).toBe("abc 0");
   const { a, b, c } = JSON.parse(read("build/record"));
