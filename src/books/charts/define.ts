@@ -40,6 +40,7 @@ import {
   tooLarge,
 } from "../input.ts";
 import { trimLimits } from "../money.ts";
+import { chartSubject, inCallOrder } from "../transport/change-order.ts";
 import type { WriteChannel } from "../transport/channel.ts";
 import type {
   ChartChange,
@@ -81,7 +82,7 @@ export async function define(
   channel: WriteChannel,
   part: NullableChart,
   options?: Nullable<WriteOptions>,
-  { check, counted }: DefineHooks = {},
+  hooks: DefineHooks = {},
 ): Promise<Defined> {
   const dryRun = isDryRun(options);
   checkFields("a chart", part, partFields);
@@ -91,6 +92,19 @@ export async function define(
   );
   refuseFault(revisionFault(given.revision));
   const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
+  return inCallOrder(channel, chartSubject, options, () =>
+    merge(channel, given, locked, dryRun, hooks),
+  );
+}
+
+/** @param locked - The day in the part's `lockedThrough`, or 0. */
+async function merge(
+  channel: WriteChannel,
+  given: ChartPart,
+  locked: number,
+  dryRun: boolean,
+  { check, counted }: DefineHooks,
+): Promise<Defined> {
   // What this call has done towards new patterns in `shared`. It has declared them with that version of the chart.
   let declaredVersion: number | null = null;
   let hasCounted = false;
@@ -155,7 +169,6 @@ export async function define(
   }
 }
 
-/** @param locked - The day in its `lockedThrough`, or 0. */
 function checkPart(book: string, known: KnownChart | null, given: ChartPart, locked: number): void {
   if (locked > (known?.lockedThrough ?? 0)) {
     throw new Refused(

@@ -136,6 +136,10 @@ export class Channel implements LaneOwner {
   private nextChart: Promise<KnownChart> | null = null;
   /** The last of the writes that wait for a chart, or behind one that does. */
   private waiting: Promise<unknown> | null = null;
+  /** By subject, the end of all its calls to `update` or `define` (change-order.ts). */
+  readonly lastChanges = new Map<string, Promise<void>>();
+  /** The error of the last change that may still be waiting in the ledger. */
+  unansweredChange: RequestError | null = null;
   private history: { readonly epoch: number; readonly name: Promise<string> } | null = null;
   /** Of writes. */
   poster: Poster = noPoster;
