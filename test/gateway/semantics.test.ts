@@ -212,6 +212,13 @@ test("null removes a limit, unless the encoder writes it for all that is unset",
   expect((await api.put(`${book}/chart`, { accounts: { bank: null } })).status).toBe(400);
 });
 
+test("the OpenAPI document offers only plain JSON, so no generated client sends a merge patch by default", async () => {
+  const { api } = await shop();
+  const { paths } = (await api.get("/openapi.json")).body;
+  const { content } = paths["/v1/books/{book}/accounts/{name}"].patch.requestBody;
+  expect(Object.keys(content)).toEqual(["application/json"]);
+});
+
 test("a merge patch keeps the tags and limits that it does not name", async () => {
   const { api, books } = await shop();
   const merging = api.with({ "content-type": "application/merge-patch+json; charset=utf-8" });
