@@ -206,6 +206,46 @@ test("an import that was interrupted within a day of another file says how to fi
   expect(await sales()).toBe("12225.00 USD");
 });
 
+const messagesOf = async (lines: string[]) =>
+  (await load(lines)).problems.map(({ message }) => message);
+
+test.each<[string, Sale]>([
+  ["memo", ["03-05", 140, "Paid order 139"]],
+  ["amount", ["03-05", 1400, "Order 139"]],
+  ["date", ["03-06", 140, "Order 139"]],
+])(
+  "an interruption is no reason for --book-similar once a later import has a missing row with another %s",
+  async (_, sale) => {
+    await load(pairs(["03-05", 900, "Rent"]));
+    await interrupt();
+    expect(await load(pairs(sale))).toMatchObject({ booked: 1 });
+    const messages = await messagesOf(orders);
+    for (const message of messages) expect(message).toContain("later imports may have booked");
+    expect(messages.join()).toMatch(/may have been imported as csv-/);
+    expect(messages.join()).not.toContain("interrupted import, add");
+
+    const rest = orders.filter((row) => !row.endsWith("Order 139"));
+    expect(await load(rest, { bookSimilar: true })).toMatchObject({ existing: 120, booked: 29 });
+    expect(await sales()).toBe(`${12225 - 140 + sale[1]}.00 USD`);
+  },
+);
+
+test("a file of which nothing is booked is not taken for an interrupted import", async () => {
+  await load(pairs(["03-05", 140, "Paid order 139"]));
+  const messages = await messagesOf(orders);
+  expect(messages).toHaveLength(1);
+  expect(messages[0]).not.toContain("interrupt");
+});
+
+test("--book-similar does not book the equal rows of a later import again, in either layout", async () => {
+  await load(pairs(["03-05", 900, "Rent"]));
+  await interrupt();
+  expect(await load(pairs(["03-05", 140, "Order 139"]))).toMatchObject({ booked: 1 });
+  expect(await load(rows(["03-05", 141, "Order 140"]))).toMatchObject({ booked: 2 });
+  expect(await load(orders, { bookSimilar: true })).toMatchObject({ existing: 122, booked: 28 });
+  expect(await sales()).toBe("12225.00 USD");
+});
+
 const invoices = (name: string) => [
   `Date,Number,Account,${name},Currency,Debit,Credit`,
   "2024-03-02,1,bank,400.00,USD,400.00,0.00",

@@ -9,7 +9,8 @@
  * earlier file had on one day.
  *
  * Nothing in the book tells an interrupted import from a file that has grown, so it gets no exemption from these rules.
- * If its own entries now make one apply, `bookSimilar` finishes it.
+ * If its own entries now make one apply, `bookSimilar` finishes it. That is advised only if its first run has seen all
+ * the other entries.
  *
  * Invariant: a voucher counts as booked only if an entry has its date, accounts and amounts. Resemblance only refuses.
  */
@@ -57,6 +58,7 @@ interface Unmatched extends Facts {
   readonly key: string;
   readonly toReverse: string | undefined;
   readonly delivery: Delivery;
+  readonly recorded: Moment;
   readonly isReversed: boolean;
   /** Within the file's dates. */
   readonly isInside: boolean;
@@ -118,6 +120,10 @@ export class EarlierImports {
   private bookedThrough = "";
   /** The vouchers that have the key of an entry, but other texts. */
   private readonly reworded = new Set<Voucher>();
+  /** When the first entry with a voucher's key was recorded. */
+  private firstBookedNs: bigint | undefined;
+  /** When the last of the compared entries outside the file's dates was recorded. */
+  private lastOutsideNs = 0n;
   private readonly from: Day;
   private readonly through: Day;
 
@@ -153,13 +159,35 @@ export class EarlierImports {
     this.matchEqual();
     const absent = this.absent.map(({ key }) => key);
     if (this.rules.bookSimilar) return absent;
+    // The comparisons below use up the unmatched entries.
+    const lacking = this.absent;
     await this.refuseOtherReadings();
+    const misread = this.journal.problems.length;
     this.refuseCorrections();
     await this.refuseMovedEnds();
     await this.findLookalikes();
     this.refuseMixedDays();
+    this.adviseOnInterruption(misread, lacking);
     if (this.rules.refuseSimilar) this.refuseBesideAbsent();
     return absent;
+  }
+
+  /**
+   * An interrupted run has checked the file only against the entries before its own. `bookSimilar` applies to the whole
+   * file, so one later entry changes the advice of all problems from `start` on.
+   */
+  private adviseOnInterruption(start: number, lacking: readonly Unmatched[]): void {
+    const { firstBookedNs } = this;
+    const { problems } = this.journal;
+    if (firstBookedNs === undefined || start === problems.length) return;
+    const hasLater =
+      this.lastOutsideNs > firstBookedNs ||
+      lacking.some(({ recorded }) => nanosecondsOf(recorded) > firstBookedNs);
+    const advice = hasLater
+      ? "If you repeat an interrupted import, later imports may have booked some of the missing rows, so delete those from the file first."
+      : "If you repeat an interrupted import, add --book-similar.";
+    for (let at = start; at < problems.length; at += 1)
+      problems[at] = { ...problems[at]!, message: `${problems[at]!.message} ${advice}` };
   }
 
   private async *imported(
@@ -168,15 +196,28 @@ export class EarlierImports {
     order?: "newest",
   ): AsyncIterable<Standing> {
     const tags = { import: this.maker.source };
-    for await (const entry of this.books.entries({ from, through, order, tags }))
+    for await (const entry of this.books.entries({ from, through, order, tags })) {
+      if (entry.date < this.from || entry.date > this.through) {
+        const recordedNs = nanosecondsOf(entry.recorded);
+        if (recordedNs > this.lastOutsideNs) this.lastOutsideNs = recordedNs;
+      }
       yield standingOf(this.books, entry);
+    }
   }
 
   private addUnmatched(entry: Standing, isInside: boolean, delivery: Delivery = {}): void {
-    const { key, state, toReverse } = entry;
+    const { key, state, toReverse, recorded } = entry;
     if (!isImported(entry)) return;
     const isReversed = state === "reversed";
-    this.unmatched.add({ ...factsOf(entry), key, toReverse, delivery, isInside, isReversed });
+    this.unmatched.add({
+      ...factsOf(entry),
+      key,
+      toReverse,
+      delivery,
+      recorded,
+      isInside,
+      isReversed,
+    });
   }
 
   /** Both lists go by date, so only one day's keys are indexed at a time. */
@@ -201,6 +242,8 @@ export class EarlierImports {
       const voucher = ofDay.get(entry.key);
       delivery.repeated ??= voucher;
       if (voucher !== undefined) {
+        if (this.firstBookedNs === undefined || recordedNs < this.firstBookedNs)
+          this.firstBookedNs = recordedNs;
         this.compareTexts(voucher, entry);
         continue;
       }
@@ -482,7 +525,7 @@ export class EarlierImports {
       const olds = lacking.get(day)!;
       const more = olds.length > 1 ? ` (and ${olds.length - 1} more, which --json lists)` : "";
       const stop = (line: number, facts: string, old: Unmatched): void => {
-        const message = `on ${day}, the file ${facts}; if it is a separate journal that was never imported, add --source=NAME, if it corrects or deletes that entry, run '${reverseCommand(old)}' first, or if it continues the same journal or an interrupted import, add --book-similar.`;
+        const message = `on ${day}, the file ${facts}; if it is a separate journal that was never imported, add --source=NAME, if it corrects or deletes that entry, run '${reverseCommand(old)}' first, or if it continues the same journal, add --book-similar.`;
         this.journal.problems.push({ line, code: "mixed_day", message });
       };
       const lines = vouchers
@@ -590,7 +633,7 @@ export class EarlierImports {
 }
 
 const resemblance = (old: Facts & Keyed, written: Facts): string =>
-  `it may have been imported as ${old.key} with ${differences(old, written)}; if so, ${correctionAdvice(old, "If the file is a separate journal that was never imported, add --source=NAME. If you repeat an interrupted import, or")}`;
+  `it may have been imported as ${old.key} with ${differences(old, written)}; if so, ${correctionAdvice(old, "If the file is a separate journal that was never imported, add --source=NAME. If")}`;
 
 /** A key that a shell would interpret is left out of the command. */
 const reverseCommand = ({ key, date, toReverse = key }: Keyed): string =>
