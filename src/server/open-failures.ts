@@ -5,13 +5,15 @@ import { superblockCopies, superblockCopySpacing } from "../wal/data-file.ts";
 /** A data file is longer than its superblock. Bytes. */
 const smallestFile = superblockCopies * superblockCopySpacing;
 
+/** A file without a superblock may be all that is left of a replica, and formatting that can lose acknowledged writes. */
+const ifLost = `if the file held a ledger, ${lossRemedy(null)}`;
+
 /** @param error - Why the superblock cannot be opened. */
 export function superblockFailure(path: string, sizeBytes: number, error: DataFileError): string {
   if (sizeBytes >= smallestFile) return `'${path}': ${error.message}${remedyFor(error)}`;
   return (
     `'${path}' is not a data file, or is incomplete: it has ${sizeBytes} ` +
-    `bytes, but the superblock alone needs ${smallestFile}; 'pacioli format' creates a new data ` +
-    "file; if a copy was interrupted, copy it again."
+    `bytes, but the superblock alone needs ${smallestFile}; check the path, and ${ifLost}.`
   );
 }
 
@@ -19,7 +21,7 @@ export function superblockFailure(path: string, sizeBytes: number, error: DataFi
 function remedyFor(error: DataFileError): string {
   switch (error.code) {
     case DataFileErrorCode.notDataFile:
-      return " Check the path; 'pacioli format' creates a new data file.";
+      return ` Check the path, and ${ifLost}.`;
     case DataFileErrorCode.formatVersion:
       return " Start a newer release of Pacioli.";
     case DataFileErrorCode.superblock:

@@ -47,14 +47,22 @@ function formatted(name: string, replicaCount: number): string {
 test("a file that is none", async () => {
   const small = join(folder, "small");
   writeFileSync(small, "dear diary");
-  expect(await start(small)).toMatch(
-    /it has 10 bytes, .*; 'pacioli format' creates a new data file; /,
-  );
+  expect(await start(small)).toMatch(/it has 10 bytes, .*; check the path, /);
   const large = join(folder, "large");
   writeFileSync(large, "dear diary\n".repeat(10_000));
-  expect(await start(large)).toMatch(
-    / no superblock was found\. Check the path; 'pacioli format' creates .*\.$/,
-  );
+  expect(await start(large)).toMatch(/ no superblock was found\. Check the path, .*\.$/);
+});
+
+test.each([
+  ["is empty", 0],
+  ["ends within the superblock", 4096],
+  ["has only zeros", 2 ** 20],
+])("a file that %s may be a member's, so the advice is never to format", async (_, size) => {
+  const path = join(folder, `lost-${size}`);
+  writeFileSync(path, Buffer.alloc(size));
+  const said = await start(path, 3);
+  expect(said).toMatch(/; in a replicated cluster, move the file away .* 'pacioli recover'\.$/);
+  expect(said).not.toContain("format");
 });
 
 const remedies: [number, RegExp][] = [
