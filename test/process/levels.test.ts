@@ -78,6 +78,7 @@ test("a server's file moves between the releases while it is held back, and a pl
   const { path } = file;
   const unraised = await file.visit({ args: held }, old, 30);
   expect(unraised.log.split(advice)).toHaveLength(2);
+  expect(unraised.log).toContain("omitting --level-max can raise it too");
   expect(unraised.status).toMatch(
     new RegExp(` primary .* ${old} +ready .*\\n.* level max ${old}, `),
   );
@@ -120,7 +121,9 @@ test("a server's file moves between the releases while it is held back, and a pl
 test("a file remembers the --level-max of its formatting, also through a resize", async () => {
   const file = new Visits(freshDataFile({ args: held }));
   expect(await inspected(file.path)).toMatch(new RegExp(`^starts with +${held}, unless`, "m"));
-  expect((await file.visit({}, old, 1)).log).toContain(advice);
+  const { log } = await file.visit({}, old, 1);
+  expect(log).toContain(advice);
+  expect(log).not.toContain("omitting");
   await file.visit({ main: oldMain }, old, 1);
 
   const from = `--from=${file.path}`;
