@@ -144,7 +144,9 @@ function reachNote({ replica, reaches }: ReplicaStatus, all: readonly ReplicaSta
     peer === null || peer === replica || role === "standby" || reaches.includes(peer) ? [] : [peer],
   );
   const names = [...new Set(peers)].join(" or ");
-  const remedy = "check the network between them, and the --addresses of both";
+  // No answer tells whether the two have had time to connect.
+  const remedy =
+    "that is normal just after a start, but if it lasts, check the network between them, and the --addresses of both";
   return names === ""
     ? ""
     : `does not reach replica ${names}, although this command does; ${remedy}`;
