@@ -43,8 +43,8 @@ export interface OpenBooksOptions<
   /** `openBooks` calls `define` with it. TypeScript then checks names and currencies against it. */
   chart?: NullableChart<Pattern, Code> | undefined;
   /**
-   * By default, a `null` that would make a call move or show more, such as `hold: null`, is refused as `malformed`.
-   * With `false`, it counts as absent, except in `lines`, `book`, `account`, `under` and `match`.
+   * By default, calls refuse a risky `null` as `malformed`: ignoring `hold: null` would move money instead of holding it.
+   * With `false`, `null` means unset, except in `lines`, `book`, `account`, `under` and `match`.
    */
   strict?: boolean | undefined;
 }
