@@ -236,7 +236,7 @@ test("a mistake gets one sentence and no output", async () => {
     [["entries", "--tag=order"], "NAME=VALUE"],
     [["export", "--from=2024-01-01"], "does not take --from"],
     [["income", "--from=1/2/2024"], "must be a date"],
-    [["balances", "--book=none"], "no book 'none'"],
+    [["balances", "--book=none"], "no book 'none'; give --book one of its books ('main'"],
     [["balances", `--file=${missing}`], "does not exist"],
     [["balances", `--file=${dataFile}`], "in use"],
     [["balances", `--file=${missing}`, "--cluster=1"], "not both"],
@@ -251,4 +251,19 @@ test("a mistake gets one sentence and no output", async () => {
     expect(result.error).toMatch(/^pacioli: .*\n$/);
   }
   expect(existsSync(missing)).toBe(false);
+});
+
+test("the error for a missing book names the first few books that exist", async () => {
+  const path = join(folder, "several.pacioli");
+  const said = async () => (await command("balances", `--file=${path}`)).error;
+  const define = async (...names: string[]) => {
+    for (const name of names)
+      await printed("define", join(folder, "chart.json"), `--file=${path}`, `--book=${name}`);
+  };
+  await (await openBooks(path)).close();
+  expect(await said()).toContain("no book 'main'; check --book, or create it with");
+  await define("a", "b");
+  expect(await said()).toContain("; give --book one of its books ('a', 'b'), or create it with");
+  await define("c", "d", "e", "f", "g");
+  expect(await said()).toContain("('a', 'b', 'c', 'd', 'e' and 2 more)");
 });

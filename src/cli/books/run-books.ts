@@ -1,5 +1,7 @@
 /** Runs an action of `pacioli books`. Those that only read are in print-books.ts. */
 
+import { listOwnBooks } from "../../books/reads/list-books.ts";
+import { senderOf } from "../../client/raw-requests.ts";
 import { jsonLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
@@ -14,6 +16,19 @@ import { reconcileAccount } from "./reconcile-account.ts";
 import type { Action, BooksValues } from "./syntax.ts";
 import { withBooks } from "./with-books.ts";
 
+/** A ledger may have a book for each of thousands of tenants. */
+const booksNamedMax = 5;
+
+/** Names only books that the caller may read. */
+async function bookAdvice(ledger: object): Promise<string> {
+  // The list is only a hint, so its failure must not hide that the book is missing.
+  const names = await listOwnBooks(senderOf(ledger)!).catch(() => []);
+  if (names.length === 0) return "check --book";
+  const named = names.slice(0, booksNamedMax).map((name) => `'${name}'`);
+  const more = names.length > named.length ? ` and ${names.length - named.length} more` : "";
+  return `give --book one of its books (${named.join(", ")}${more})`;
+}
+
 export async function runBooks(
   action: Action,
   [argument, file]: readonly string[],
@@ -26,12 +41,12 @@ export async function runBooks(
       defineChart(books, chart, values, terminal),
     );
   }
-  return withBooks(action, values, terminal, async (books) => {
+  return withBooks(action, values, terminal, async (books, ledger) => {
     if (action === "import") return importBooks(books, argument!, values, terminal);
     const chart = await books.chart();
     if (chart === undefined) {
       throw new CommandError(
-        `the ledger has no book '${values.book}'; check --book, or create it with 'pacioli books define'.`,
+        `the ledger has no book '${values.book}'; ${await bookAdvice(ledger)}, or create it with 'pacioli books define'.`,
       );
     }
     const run = { books, chart, values, terminal };

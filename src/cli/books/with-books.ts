@@ -23,13 +23,13 @@ export async function withBooks(
   action: Action,
   values: BooksValues,
   terminal: Terminal,
-  use: (books: Books) => Promise<void>,
+  use: (books: Books, ledger: object) => Promise<void>,
 ): Promise<void> {
   const writes = canWrite(action) && !values["dry-run"];
   const consequence = writes ? "It is safe to repeat the command." : "Nothing was changed.";
   const over = async (ledger: object): Promise<void> => {
     try {
-      await use(await openBook(ledger, { book: values.book, by: values.by }));
+      await use(await openBook(ledger, { book: values.book, by: values.by }), ledger);
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       const message = forCommand(error.message);
