@@ -226,13 +226,17 @@ test("a change to the sets of seeds voids the stages that run them, and so does 
   expect(change("scripts/own.mjs", "true 2")).toBe("abc 0");
 });
 
-test("only the list of stages runs the sets of seeds", () => {
-  const pattern = /["'/ ]\.ci(\/simulate|["'])/;
+test("only the list of stages and the script of CI run the sets of seeds", () => {
+  // A path may be put together from parts, and a script may name its neighbour by a variable.
+  const pattern = /\.ci(\/simulate|\/?["'`]|\/\$)|[$)}][\w"]*\/simulate\b(?![./-])/;
+  const code = (path: string) => readFileSync(path, "utf8").replace(/^\s*(#|\/\/|\/?\*).*/gm, "");
   const namers = globSync([
     "{src,test,scripts,bench}/**/*.{ts,mjs,cjs,js,sh}",
+    ".ci/*",
     "package.json",
-  ]).filter((path) => pattern.test(readFileSync(path, "utf8")));
+  ]).filter((path) => pattern.test(code(path)));
   expect(namers.sort()).toEqual([
+    ".ci/run",
     "scripts/stage-inputs.mjs",
     "scripts/test.mjs",
     "test/support/stages.test.ts",
