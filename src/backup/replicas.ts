@@ -1,6 +1,6 @@
 /**
- * A backup's view of the cluster. It asks every replica for its state four times a second. That also keeps every spool
- * running, so that the backup can change to another replica without a gap.
+ * A backup's view of the cluster. It asks every replica for its state four times a second. That also starts every
+ * spool, so that the backup can change to another replica without a gap.
  *
  * An idle cluster logs nothing, yet its backup must not look old. So the primary claims "no op after N has a timestamp
  * up to T". A primary that was replaced could be wrong about that.

@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - Until a backup asks, nothing is allocated and no op is copied, unless the operator asked for a spool.
+ * - The spool then stays until `rest`, because a backup that runs from a timer may return after any time.
  * - Answers have their own messages. A backup that does not read delays only other backups.
  * - One checkpoint is held at a time, and only while its backup keeps asking.
  */
@@ -41,8 +42,8 @@ import { Spool } from "./spool.ts";
 /** A hold ends this long after its last question. Ticks of 10 ms: 30 s. */
 export const holdTicks = 3000;
 
-/** The spool is freed this long after the last question of any backup. Ticks: an hour. */
-export const spoolTicks = 360_000;
+/** Between two warnings that the spool has no memory. Ticks: an hour. */
+const warningTicks = 360_000;
 
 /** A running backup repeats its restorable time well within this. Ticks: 2 s. */
 const reportTicks = 200;
@@ -109,7 +110,7 @@ export class BackupSource {
   private parts: ReplicaParts | null = null;
   private serving: Serving | null = null;
   private spool: Spool | null = null;
-  private spoolUntilTick = 0;
+  private nextWarningTick = 0;
   private hold: Hold | null = null;
   private ticks = 0;
   /** The ledger's last rows after `lastRowsOp`. Its own state may be ahead, with an op that is not durable yet. */
@@ -176,29 +177,23 @@ export class BackupSource {
     this.ticks += 1;
     this.levels.tick();
     if (this.hold !== null && this.ticks > this.hold.untilTick) this.hold.blocks.end();
-    if (this.ticks > this.spoolUntilTick) this.freeSpool();
   }
 
   /** No backup is expected any more. */
   rest(): void {
     this.hold?.blocks.end();
-    this.freeSpool();
-  }
-
-  private freeSpool(): void {
     if (!this.options.spoolsAlways) this.spool = null;
   }
 
   private keepSpool(): void {
-    const retries = this.ticks >= this.spoolUntilTick;
-    if (this.spool !== null || retries) this.spoolUntilTick = this.ticks + spoolTicks;
     if (this.spool !== null) return;
     try {
       this.spool = new Spool(this.options.spoolBytes);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      if (retries)
-        this.options.warn("no memory for the backup spool; lower --backup-spool", "memory_low");
+      if (this.ticks < this.nextWarningTick) return;
+      this.nextWarningTick = this.ticks + warningTicks;
+      this.options.warn("no memory for the backup spool; lower --backup-spool", "memory_low");
     }
   }
 
