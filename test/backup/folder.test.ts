@@ -11,7 +11,7 @@ import {
   truncateSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { readCatalog } from "../../src/backup/catalog.ts";
 import { planRestore } from "../../src/backup/plan.ts";
 import { prune } from "../../src/backup/prune.ts";
@@ -81,6 +81,22 @@ test("each call makes its moment restorable, and copies only what has changed", 
   await expectRestores(folder, written, first!.timestamp);
   await expectRestores(gapped, written, results.at(-1)!.timestamp);
   expect(await statusOf(gapped, "verify")).toMatchObject({ status: 0, gaps: 1, problems: [] });
+});
+
+test("verify says how far an old copy reaches, and that a backup has gaps", async () => {
+  const verdictOf = async (folder: string) => {
+    const { status, stdout } = await pacioliHere(["backup", "verify", folder]);
+    expect(status).toBe(0);
+    return stdout.trim().split(" ops: ").at(-1);
+  };
+  const reachOf = async (folder: string) => {
+    const { latest } = await statusOf(folder);
+    return `the backup is intact up to ${latest.time} (op ${latest.op}), 3 days ago`;
+  };
+  const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 3.5 * 86_400_000);
+  onTestFinished(() => clock.mockRestore());
+  expect(await verdictOf(own.folder)).toBe(await reachOf(own.folder));
+  expect(await verdictOf(own.gapped)).toBe(`${await reachOf(own.gapped)}, but has 1 gap`);
 });
 
 test("a restored file opens as a ledger with the latest transfers", async () => {

@@ -95,6 +95,12 @@ test("a single server names a backup that its raise has outdated, and this relea
     status: 1,
     problems: [expect.stringContaining(`cannot read the ledger's format level ${latest}`)],
   });
+  expect(await pacioliHere(["backup", "verify", folder])).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(
+      /^problem: .* cannot read the ledger's format level .*: the backup is NOT healthy\n$/ms,
+    ),
+  });
 
   const link = linkTo(ports[0]!);
   expect(await recorderOf(folder, [link]).recorder.run()).toBe(true);

@@ -78,6 +78,17 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
   return { text: `${formatFacts(facts)}${problemLines(problems)}`, json, isSound };
 }
 
+/** The last words of `verify`. A folder cannot show what the ledger has done since, so they say where it ends. */
+export function verdictText(verified: Catalog, isOutdated: boolean): string {
+  const latest = verified.ranges.at(-1)?.last;
+  if (latest === undefined || troubleOf(verified) !== null) return "the backup is NOT complete";
+  if (isOutdated) return "the backup is NOT healthy";
+  const age = isBeginning(latest) ? "" : `, ${ageText(latest.time)}`;
+  const gaps = verified.ranges.length - 1;
+  const but = gaps === 0 ? "" : `, but has ${formatCount(gaps)} ${gaps === 1 ? "gap" : "gaps"}`;
+  return `the backup is intact up to ${momentText(latest)}${age}${but}`;
+}
+
 export function momentJson({ op, time }: Moment) {
   return { op, time: formatTimestamp(time), timestamp: time };
 }

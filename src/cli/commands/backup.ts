@@ -160,9 +160,12 @@ const verify = defineCommand({
   async run(values, [folder], terminal) {
     const { readCatalog } = await import("../../backup/catalog.ts");
     const { verifyBackup } = await import("../../backup/verify.ts");
-    const { backupView } = await import("../backup/backup-status.ts");
+    const { backupView, verdictText } = await import("../backup/backup-status.ts");
+    const { outdatedProblem } = await import("../../backup/outdated.ts");
     const { progressOf, withScratchFile } = await import("../../tools/restore/open-backup.ts");
     const catalog = await readCatalog(userPath(folder!), { id: values["backup-id"] });
+    // This comes before the long replay, during which a running backup replaces the notes that it reads.
+    const outdated = await outdatedProblem(catalog);
     const progress = new Progress(terminal);
     const beside = join(
       values.scratch === undefined ? tmpdir() : userPath(values.scratch),
@@ -174,9 +177,9 @@ const verify = defineCommand({
     const id = catalog.identity.backupId;
     const remaining =
       damaged.size > 0 ? await readCatalog(catalog.folder, { id, damaged }) : catalog;
-    const view = backupView({ ...remaining, problems });
+    const view = backupView({ ...remaining, problems: problems.concat(outdated ?? []) });
     const done = `read ${formatCount(files)} files and replayed ${formatCount(opsReplayed)} ops`;
-    const verdict = view.isSound ? "the backup is intact" : "the backup is NOT complete";
+    const verdict = verdictText({ ...remaining, problems }, outdated !== null);
     terminal.out(
       values.json
         ? formatJson({ ...view.json, files, opsReplayed })
