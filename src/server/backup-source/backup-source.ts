@@ -15,7 +15,6 @@ import { assert } from "../../core/assert.ts";
 import { blockSize, headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
 import type { LogProblem } from "../../core/log.ts";
 import { u64ReadNumber, u64WriteNumber, u128Equal } from "../../core/u128.ts";
-import { codeOf } from "../../io/files.ts";
 import type { FileHandle, FileIo, IoBuffer, Time } from "../../io/io.ts";
 import { DataFileLayout } from "../../wal/data-file.ts";
 import { headerOp, type Memory } from "../../wal/headers.ts";
@@ -36,7 +35,7 @@ import type { ServerOptions } from "../server-options.ts";
 import { BackupLevels } from "./backup-levels.ts";
 import { HeldCheckpoint, lanesBytes } from "./held-checkpoint.ts";
 import { LogReads, logGone } from "./log-reads.ts";
-import { openSideFile, type SideFile } from "./side-file.ts";
+import { openSideFile, type SideFile, SideFileError } from "./side-file.ts";
 import { Spool } from "./spool.ts";
 
 /** A hold ends this long after its last question. Ticks of 10 ms: 30 s. */
@@ -336,7 +335,8 @@ export class BackupSource {
     try {
       side = this.options.openSideFile();
     } catch (error) {
-      onFailed(`no temporary file can be created next to the data file (${codeOf(error)})`);
+      if (!(error instanceof SideFileError)) throw error;
+      onFailed(error.message);
       return null;
     }
     const { gridAt } = new DataFileLayout(superblock.formatOptions);

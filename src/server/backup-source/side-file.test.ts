@@ -2,7 +2,7 @@
 import { constants, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 
 /** With `isApart`, the data file is linked or mounted into a folder whose file system has no Direct I/O. */
 const system = vi.hoisted(() => ({ isApart: false, openedDirect: false }));
@@ -24,6 +24,11 @@ vi.mock("node:fs", async (original) => {
   return { ...real, openSync, statSync };
 });
 
+vi.mock("../../io/files.ts", async (original) => ({
+  ...(await original<typeof import("../../io/files.ts")>()),
+  isBlockDevice: (path: string) => path.endsWith("device"),
+}));
+
 const { openSideFile } = await import("./side-file.ts");
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-side-"));
@@ -43,4 +48,16 @@ test.each([
   if (process.platform !== "win32") expect(readdirSync(folder)).toEqual(["data"]);
   file.close();
   await expect.poll(() => readdirSync(folder), { timeout: 60_000 }).toEqual(["data"]);
+});
+
+test("a failure names the folder that was tried, which for a block device is not that of the data file", () => {
+  const [missing, temporary] = [join(folder, "missing"), join(folder, "temporary")];
+  vi.stubEnv("TMPDIR", temporary);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(() => openSideFile(join(missing, "data"), true)).toThrow(
+    `no temporary file can be created in '${missing}' (ENOENT)`,
+  );
+  expect(() => openSideFile(join(folder, "device"), true)).toThrow(
+    `no temporary file can be created in '${temporary}' (ENOENT)`,
+  );
 });

@@ -1,6 +1,6 @@
 /**
- * The temporary file of a held checkpoint, next to the data file. It loses its name as soon as it is open, so no crash
- * leaves it behind. It never takes the last of the disk, which the ledger needs.
+ * The temporary file of a held checkpoint, next to the data file unless that is a block device. It loses its name as soon
+ * as it is open, so no crash leaves it behind. It never takes the last of the disk, which the ledger needs.
  */
 
 import { randomBytes } from "node:crypto";
@@ -8,7 +8,7 @@ import { close, constants, openSync, statfsSync, statSync, unlinkSync } from "no
 import { unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { whenFree } from "../../io/busy-files.ts";
-import { isBlockDevice } from "../../io/files.ts";
+import { codeOf, isBlockDevice } from "../../io/files.ts";
 import type { FileHandle } from "../../io/io.ts";
 
 /** Free space that the side file leaves: a tenth of the disk, but no more than this. Bytes. */
@@ -20,6 +20,9 @@ export interface SideFile {
   close(): void;
 }
 
+/** Its message follows "because". */
+export class SideFileError extends Error {}
+
 /** A data file may be linked or mounted into a folder whose own file system has no Direct I/O. */
 function shareFileSystem(dataPath: string, folder: string): boolean {
   return statSync(dataPath, { throwIfNoEntry: false })?.dev === statSync(folder).dev;
@@ -27,7 +30,7 @@ function shareFileSystem(dataPath: string, folder: string): boolean {
 
 /**
  * @param directIo - The data file has it. Otherwise gigabytes of dirty pages could stall the replica's writes.
- * @throws {Error} with an errno `code`.
+ * @throws {SideFileError} The file cannot be created.
  */
 export function openSideFile(dataPath: string, directIo: boolean): SideFile {
   const onDevice = isBlockDevice(dataPath);
@@ -35,8 +38,13 @@ export function openSideFile(dataPath: string, directIo: boolean): SideFile {
   const folder = onDevice ? process.env["TMPDIR"] || "/var/tmp" : dirname(dataPath);
   const path = join(folder, `.pacioli-held-${randomBytes(8).toString("hex")}`);
   const { O_RDWR, O_CREAT, O_EXCL, O_DIRECT } = constants;
-  const direct = directIo && !onDevice && shareFileSystem(dataPath, folder) ? O_DIRECT : 0;
-  const fd = openSync(path, O_RDWR | O_CREAT | O_EXCL | direct, 0o600);
+  let fd: FileHandle;
+  try {
+    const direct = directIo && !onDevice && shareFileSystem(dataPath, folder) ? O_DIRECT : 0;
+    fd = openSync(path, O_RDWR | O_CREAT | O_EXCL | direct, 0o600);
+  } catch (error) {
+    throw new SideFileError(`no temporary file can be created in '${folder}' (${codeOf(error)})`);
+  }
   try {
     unlinkSync(path);
   } catch {
