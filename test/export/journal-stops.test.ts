@@ -199,7 +199,7 @@ test("an import that was interrupted within a day of another file says how to fi
   await load(pairs(["03-05", 900, "Rent"]));
   await interrupt();
   expect(await load(orders)).toMatchObject(
-    stopped("mixed_day", "an interrupted import, add --book-similar"),
+    stopped("mixed_day", "an interrupted import that had begun to book, add --book-similar"),
   );
   expect(await load(orders, { bookSimilar: true })).toMatchObject({ existing: 120, booked: 30 });
   expect(await load(orders)).toMatchObject({ existing: 150, problems: [] });
@@ -220,9 +220,10 @@ test.each<[string, Sale]>([
     await interrupt();
     expect(await load(pairs(sale))).toMatchObject({ booked: 1 });
     const messages = await messagesOf(orders);
-    for (const message of messages) expect(message).toContain("later imports may have booked");
+    for (const message of messages)
+      expect(message).toMatch(/later imports may have booked.*, and then add --book-similar\.$/);
     expect(messages.join()).toMatch(/may have been imported as csv-/);
-    expect(messages.join()).not.toContain("interrupted import, add");
+    expect(messages.join()).not.toContain("begun to book, add");
 
     const rest = orders.filter((row) => !row.endsWith("Order 139"));
     expect(await load(rest, { bookSimilar: true })).toMatchObject({ existing: 120, booked: 29 });

@@ -184,8 +184,8 @@ export class EarlierImports {
       this.lastOutsideNs > firstBookedNs ||
       lacking.some(({ recorded }) => nanosecondsOf(recorded) > firstBookedNs);
     const advice = hasLater
-      ? "If you repeat an interrupted import, later imports may have booked some of the missing rows, so delete those from the file first."
-      : "If you repeat an interrupted import, add --book-similar.";
+      ? "If you repeat an interrupted import, later imports may have booked some of the missing rows, so delete only those from the file, and then add --book-similar."
+      : "If you repeat an interrupted import that had begun to book, add --book-similar.";
     for (let at = start; at < problems.length; at += 1)
       problems[at] = { ...problems[at]!, message: `${problems[at]!.message} ${advice}` };
   }
