@@ -213,6 +213,19 @@ describe.each([
     expect(last).toMatchObject({ key: "last" });
   });
 
+  test.each(["together", "apart"])(
+    "a period that is opened and locked again ends locked behind a changed chart, with the calls %s",
+    async (how) => {
+      const { books, other } = await setUp(hasWindow);
+      const close = () => books.lock({ through: "2024-03-31" });
+      await close();
+      await other.define({ currencies: { EUR: 2 } });
+      const calls = [() => books.lock({ through: "2024-02-29", reopen: true }), close];
+      await Promise.all(how === "apart" ? await apart(calls) : calls.map((call) => call()));
+      expect((await other.chart())?.lockedThrough).toBe("2024-03-31");
+    },
+  );
+
   test.each(["a changed chart", "an entry that needs more room"])(
     "posts keep their order behind %s",
     async (cause) => {

@@ -1,5 +1,6 @@
 // @module-tag quick
 /** Calls to `update` and `define` that do not wait for each other must act as if each had been awaited. */
+import { setTimeout as sleep } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
@@ -7,6 +8,7 @@ import { type Books, openBooks } from "../../src/books/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
+import { startGateway } from "../gateway/http.ts";
 import { ada, bob, chart, codeOf, line, openShop, watchedBooks } from "./shop.ts";
 
 const failureOf = (call: Promise<unknown>) => call.catch((error: unknown) => error);
@@ -25,12 +27,13 @@ async function withWaitingChanges() {
     replies.push(reply);
     return reply;
   };
-  const books = await openBooks(withSender(send, {}));
+  const client = withSender(Object.assign(send, { lineage: () => 0 }), ledger);
+  const books = await openBooks(client);
   const release = () => {
     room.resolve();
     return Promise.all(replies);
   };
-  return { books, direct, send, sent: sent.promise, release };
+  return { books, client, direct, send, sent: sent.promise, release };
 }
 
 test("an account stays frozen if it is thawed and frozen again without await", async () => {
@@ -151,4 +154,32 @@ test("a freeze does not succeed while an earlier thaw with an unknown outcome ca
   await freeze;
   expect(await spend(direct)).toBe("account_frozen");
   expect(channelOf(books).unansweredChange).toBeNull();
+});
+
+test("a define does not succeed while an earlier one with an unknown outcome can still undo it", async () => {
+  const { books, direct, sent, release } = await withWaitingChanges();
+  const stop = new AbortController();
+  const first = failureOf(books.define({ zone: "Asia/Tokyo" }, { signal: stop.signal }));
+  await sent;
+  stop.abort();
+  expect(await first).toMatchObject({ outcome: "unknown" });
+  const early = await failureOf(books.define({ zone: chart.zone }, { timeoutMs: 100 }));
+  expect(early).toMatchObject({ code: "ERR_TIMEOUT", outcome: "none" });
+  await Promise.all([books.define({ zone: chart.zone }), release()]);
+  expect((await direct.chart())?.zone).toBe(chart.zone);
+});
+
+test("a gateway does not answer a freeze while its earlier thaw still waits", async () => {
+  const { client, direct, sent, release } = await withWaitingChanges();
+  const { api } = await startGateway(0, { ledger: client });
+  const patch = (frozen: boolean) =>
+    api.send("PATCH", `/v1/books/main/accounts/${ada}`, { frozen });
+  const thaw = patch(false);
+  await sent;
+  const freeze = patch(true);
+  // This gives the freeze time to wrongly overtake the thaw.
+  await Promise.race([freeze, sleep(200)]);
+  await release();
+  expect([(await thaw).outcome, (await freeze).outcome]).toEqual(["204", "204"]);
+  expect(await spend(direct)).toBe("account_frozen");
 });

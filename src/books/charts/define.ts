@@ -50,7 +50,7 @@ import type {
   NullableChart,
   WriteOptions,
 } from "../types.ts";
-import { sendChange } from "../writes/change.ts";
+import { passUnanswered, sendChange } from "../writes/change.ts";
 import { checkPattern, hasMissingWord, missingRefusal } from "../writes/names.ts";
 import { checkLimits } from "./check-limits.ts";
 import {
@@ -105,6 +105,7 @@ async function merge(
   dryRun: boolean,
   { check, counted }: DefineHooks,
 ): Promise<Defined> {
+  if (channel.shared.unansweredChange !== null) await passUnanswered(channel);
   // What this call has done towards new patterns in `shared`. It has declared them with that version of the chart.
   let declaredVersion: number | null = null;
   let hasCounted = false;

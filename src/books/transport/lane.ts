@@ -298,13 +298,17 @@ export class Lane implements Source {
     const skipsSection = next !== undefined && !(last && shareSection(last.item, next.item));
     const skipsOldest = this.writes && skipsSection && waiters.find(isOpen) === this.oldest;
     const answered: number[] = [];
+    let resends = false;
     for (let index = 0; index < waiters.length; index += 1) {
       const waiter = waiters[index]!;
       const status = results[index]?.status;
       waiter.packed = null;
-      if (status === BookStatus.outdated && waiter.item.dated) this.needsChart = true;
+      if (status === BookStatus.outdated && waiter.item.dated) resends = true;
+      // A lock that changes nothing is never outdated, but it may change something after the item that is sent again.
+      else if (resends && waiter.item.kind === ItemKind.lock) continue;
       else if (status !== undefined && waiter.end()) answered.push(index);
     }
+    this.needsChart ||= resends;
     void this.answer(waiters, results, answered);
     if (!waiters.some(isOpen)) return "none";
     return skipsOldest ? "skipped" : "some";

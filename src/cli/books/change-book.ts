@@ -66,7 +66,7 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
       const version = values["if-version"];
       return { ...settings, version, ...(values.exact && { exact: true }) };
     },
-    dryRun,
+    { dryRun },
   );
   const level = formatLevel(channel.send.levelSeen?.() ?? 0);
   const isNarrow = level?.coversBranches === false && !values.exact && hasBelow;
