@@ -3,9 +3,13 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
+import { writeAccount } from "../../src/client/codec.ts";
 import { createClient, TransferFlags } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { readTimestamp } from "../../src/formats/timestamps.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { newPage, recordWords } from "../../src/tools/copy/history/page.ts";
+import { sendCopies } from "../../src/tools/copy/move/copies.ts";
 import { SecurityFolder } from "../access/secured.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
@@ -85,6 +89,38 @@ test("the printed timestamp combines two exports of a changing cluster", async (
     expect(result).toEqual({ code: 1, text: expect.stringContaining(message) });
   }
   expect(existsSync(path)).toBe(false);
+});
+
+test("a cluster is not exported until its interrupted import is finished", async () => {
+  const ledger = await emptyLedger();
+  await open(ledger, [
+    { id: 1n, ledger: 1, code: 1 },
+    { id: 2n, ledger: 1, code: 1 },
+  ]);
+  await send(ledger, [move(1n, 1n, 2n, 500n)]);
+  await open(ledger, [{ id: 3n, ledger: 1, code: 1 }]);
+  const inputs = [await exported(ledger, "accounts"), await exported(ledger, "transfers")];
+
+  // What an import leaves if it is killed after the accounts.
+  const { port } = (await startFresh()).server;
+  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  const page = newPage(3);
+  for (const [row, account] of (await ledger.lookupAccounts([1n, 2n, 3n])).entries())
+    writeAccount(page, row * recordWords, { ...account, debits_posted: 0n, credits_posted: 0n });
+  await sendCopies(client, Operation.copyAccounts, page);
+  client.destroy();
+
+  const path = newPath("jsonl");
+  const exporting = ["export", `--addresses=${port}`, "--what=balances", path];
+  const early = await inProcess(...exporting);
+  expect(early).toEqual({ code: 1, text: expect.stringContaining("unfinished move or import") });
+  expect(existsSync(path)).toBe(false);
+
+  const files = inputs.map((input) => input.path);
+  expect((await inProcess("import", `--addresses=${port}`, "--resume", ...files)).code).toBe(0);
+  expect((await inProcess(...exporting)).code).toBe(0);
+  const expected = await exported(ledger, "balances");
+  expect(readFileSync(path, "utf8")).toBe(readFileSync(expected.path, "utf8"));
 });
 
 test("three replicas with TLS give the same file after one of them is lost", async () => {

@@ -9,7 +9,11 @@ import { formatTimestamp } from "../../formats/timestamps.ts";
 import { type AnyExport, exportAny } from "../../tools/copy/export/export-any.ts";
 import type { Exported } from "../../tools/copy/export/export-file.ts";
 import { latestTimestamp } from "../../tools/copy/history/snapshot.ts";
+import { isTigerBeetle } from "../../tools/copy/tigerbeetle.ts";
+import { askCluster } from "../../tools/status/cluster-status.ts";
+import { judge } from "../../tools/status/judge.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
+import { readClientSecurity } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
 import { Progress } from "../progress.ts";
 import { withFile } from "../with-file.ts";
@@ -52,6 +56,7 @@ async function exportFrom(run: Run, progress: Progress, terminal: Terminal): Pro
     return exportBackup(run.from, run["backup-id"], run, progress);
   }
   const exportLive = async (client: ExtendedClient): Promise<Exported> => {
+    if (run.file === undefined && !(await isTigerBeetle(client))) await refuseUnfinished(run);
     const { until = 0n } = run;
     // The cluster's clock may be ahead of this machine's.
     if (until > BigInt(Date.now() + 1) * 1_000_000n && until > (await latestTimestamp(client))) {
@@ -70,4 +75,16 @@ async function exportFrom(run: Run, progress: Progress, terminal: Terminal): Pro
         { ifMissing: "check --file", consequence, purpose: "snapshot", note },
         exportLive,
       );
+}
+
+/** Copied records arrive with past timestamps, so the file would lack some of its snapshot. A follower may lag. */
+async function refuseUnfinished(run: Run): Promise<void> {
+  const { leader, replicas } = judge(
+    await askCluster(run.addresses, run.cluster, readClientSecurity(run)),
+  );
+  if (!replicas.some((one) => one.replica === leader?.replica && one.copyUnfinished)) return;
+  throw new CommandError(
+    "the cluster has an unfinished move or import, so the file could lack records; " +
+      "let it end, or run 'pacioli move --finish' or 'pacioli import --resume'.",
+  );
 }
