@@ -359,7 +359,9 @@ test("of a damaged copy a file is made when that is wanted", async () => {
   // Some of them are in use.
   const blocks = rotten("blocks", ...[1, 2, 3, 4, 5, 6].map((block) => layout.blockAt(block)));
   expect((await restore(blocks)).stderr).toMatch(/the checkpoint in '.*blocks' is damaged/);
-  expect((await restore(blocks, "--damaged")).stderr).toBe("");
+  expect((await restore(blocks, "--damaged")).stderr).toMatch(
+    /^warning: the new files get the damaged blocks, .*\n$/,
+  );
 });
 
 test("killed at any time it leaves nothing of that name, or a whole file", sweep, async () => {

@@ -9,7 +9,7 @@ import type { RestoreRun } from "./restore-run.ts";
 
 /** @param create - Makes the new files. @throws {CommandError} */
 export async function resize(
-  { sources, source, op }: Choice,
+  { sources, source, op, isDamaged }: Choice,
   targets: Targets,
   run: RestoreRun,
   create: (targets: Targets) => Promise<void>,
@@ -37,7 +37,8 @@ export async function resize(
   };
   await create({ ...targets, beforeNaming });
   if (risk) warn(acceptedLossText);
-  else print("every op that was acknowledged before these data files stopped is included");
+  else if (!isDamaged)
+    print("every op that was acknowledged before these data files stopped is included");
   if (fork !== null) warn(acceptedForkText);
   printFormat(source.identity, targets, run);
   if (dryRun) {

@@ -40,6 +40,9 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
   }
 }
 
+const damagedText =
+  "the new files get the damaged blocks, so a replica may fail to start or stop later; prefer a backup, and keep all sources.";
+
 async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
   const { source } = choice;
   const { from, until } = run.settings;
@@ -47,6 +50,7 @@ async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
   for (const reason of choice.passedOver) run.print(reason);
   if (from.length > 1) run.print(`the sources are of one history; taking '${source.path}'`);
   for (const line of borrowedText(choice)) run.print(line);
+  if (choice.isDamaged) run.warn(damagedText);
   if (targets.resizes) return resize(choice, targets, run, (next) => create(choice, next, run));
   const fork = riskOfFork(choice.sources, null);
   if (fork !== null) throw new CommandError(`${fork}.`);
@@ -103,9 +107,10 @@ function reachText({ source, opOwn: op, isOverruled }: Reach): string {
   return `'${source.path}': ${parts.join("; ")}`;
 }
 
-function coverageText({ op, opKnown, voters, votersNeeded }: Choice): string {
+function coverageText({ op, opKnown, voters, votersNeeded, isDamaged }: Choice): string {
   if (opKnown > op)
     return `ops ${op + 1} to ${opKnown} are missing, and may have been acknowledged`;
+  if (isDamaged) return "acknowledged records may be lost with the damaged blocks";
   if (voters >= votersNeeded)
     return "every op that was acknowledged before these data files stopped is included";
   return (

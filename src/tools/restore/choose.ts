@@ -47,6 +47,8 @@ export interface Choice extends Reach, Coverage {
   readonly sources: readonly Source[];
   /** Why sources that reach as far were not taken, as clauses. */
   readonly passedOver: readonly string[];
+  /** Its checkpoint has damaged blocks, which the operator has accepted. */
+  readonly isDamaged: boolean;
   /** Intact prepares continue the log from `op` up to here, but a later view may have discarded them. */
   readonly opDoubted: number;
 }
@@ -225,11 +227,11 @@ async function firstSound(ranked: readonly Reach[], { damaged, onProgress }: Cho
       const reasons = lacking.map(
         (one) => `'${one.source.path}' lacks a reply that a client may ask for again`,
       );
-      return { ...reach, passedOver: [...passedOver, ...reasons] };
+      return { ...reach, passedOver: [...passedOver, ...reasons], isDamaged: false };
     }
   }
-  if (lacking.length > 0) return { ...lacking[0]!, passedOver };
-  if (damaged && lastResort !== null) return { ...lastResort, passedOver };
+  if (lacking.length > 0) return { ...lacking[0]!, passedOver, isDamaged: false };
+  if (damaged && lastResort !== null) return { ...lastResort, passedOver, isDamaged: true };
   const rest = ranked.filter(({ op }) => op < furthest).map(({ source }) => source);
   const next = ranked.find(
     ({ source }) =>
