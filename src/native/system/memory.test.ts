@@ -1,4 +1,5 @@
 // @module-tag quick
+import { execFileSync } from "node:child_process";
 import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,10 +10,8 @@ import {
   allocateLarge,
   allocatePages,
   allocatePortable,
-  allocateSparse,
   canDiscard,
   commitPages,
-  discardPages,
   type PageMemory,
 } from "./memory.ts";
 
@@ -110,7 +109,22 @@ test("committing pages outside of the memory is a bug", () => {
   expect(() => commitPages(memory, 4096, 8192, () => {})).toThrow("lie in the memory");
 });
 
-const usedBytes = process.memoryUsage.rss;
+const sparseBytes = 256 * 1024 * 1024;
+
+/**
+ * Runs code on sparse `words`, and gives what it returns. `used()` says how much the process has grown. That needs a
+ * new process, because this one can free the garbage of earlier tests at any moment.
+ */
+function withSparseMemory(code: string) {
+  const program = `
+    import { allocateSparse, discardPages } from ${JSON.stringify(new URL("memory.ts", import.meta.url))};
+    const { words } = allocateSparse(${sparseBytes});
+    const before = process.memoryUsage.rss();
+    const used = () => process.memoryUsage.rss() - before;
+    console.log(JSON.stringify((() => { ${code} })()));`;
+  const args = ["--input-type=module", "--eval", program];
+  return JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
+}
 
 test(
   "discarded pages go back to the system, and can be used again",
@@ -118,32 +132,29 @@ test(
   () => {
     expect(canDiscard()).toBe(!switchedOff);
     if (switchedOff) return;
-    const size = 256 * 1024 * 1024;
-    const memory = allocateSparse(size);
-    const before = usedBytes();
-    for (let page = 0; page < memory.words.length; page += 1024) memory.words[page] = page + 1;
-    expect(usedBytes() - before).toBeGreaterThan(size * 0.9);
-    // Every second piece, one by one. A piece has 64 KiB, so it consists of whole pages on every system.
-    const pieceWords = 16_384;
-    for (let at = 0; at < memory.words.length; at += 2 * pieceWords) {
-      discardPages(memory.words.subarray(at, at + pieceWords));
-    }
-    expect(usedBytes() - before).toBeLessThan(size * 0.6);
-    let kept = 0;
-    for (let page = 0; page < memory.words.length; page += 1024) {
-      if (page % (2 * pieceWords) >= pieceWords && memory.words[page] === page + 1) kept += 1;
-    }
-    expect(kept).toBe(memory.words.length / 2048);
-    memory.words[0] = 7;
-    expect(memory.words[0]).toBe(7);
+    const { filled, halved, kept, reused } = withSparseMemory(`
+      for (let page = 0; page < words.length; page += 1024) words[page] = page + 1;
+      const filled = used();
+      // Every second piece, one by one. A piece has 64 KiB, so it consists of whole pages on every system.
+      const piece = 16_384;
+      for (let at = 0; at < words.length; at += 2 * piece) discardPages(words.subarray(at, at + piece));
+      const halved = used();
+      let kept = 0;
+      for (let page = 0; page < words.length; page += 1024)
+        if (page % (2 * piece) >= piece && words[page] === page + 1) kept += 1;
+      words[0] = 7;
+      return { filled, halved, kept, reused: words[0] };`);
+    expect(filled).toBeGreaterThan(sparseBytes * 0.9);
+    expect(halved).toBeLessThan(sparseBytes * 0.6);
+    expect(kept).toBe(sparseBytes / 4096 / 2);
+    expect(reused).toBe(7);
   },
 );
 
 test("of sparse memory a page is committed where one is used", needs("addon"), ({ skip }) => {
   skip(switchedOff, "the addon is switched off");
-  const memory = allocateSparse(256 * 1024 * 1024);
-  const before = usedBytes();
-  const step = (2 * 1024 * 1024) / 4;
-  for (let at = 0; at < memory.words.length; at += step) memory.words[at] = 1;
-  expect(usedBytes() - before).toBeLessThan(32 * 1024 * 1024);
+  const used = withSparseMemory(`
+    for (let at = 0; at < words.length; at += (2 * 1024 * 1024) / 4) words[at] = 1;
+    return used();`);
+  expect(used).toBeLessThan(32 * 1024 * 1024);
 });
