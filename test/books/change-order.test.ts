@@ -1,6 +1,5 @@
 // @module-tag quick
 /** Calls to `update` and `define` that do not wait for each other must act as if each had been awaited. */
-import { setTimeout as sleep } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
@@ -172,13 +171,13 @@ test("a define does not succeed while an earlier one with an unknown outcome can
 test("a gateway does not answer a freeze while its earlier thaw still waits", async () => {
   const { client, direct, sent, release } = await withWaitingChanges();
   const { api } = await startGateway(0, { ledger: client });
-  const patch = (frozen: boolean) =>
-    api.send("PATCH", `/v1/books/main/accounts/${ada}`, { frozen });
+  const path = `/v1/books/main/accounts/${ada}`;
+  const patch = (frozen: boolean) => api.send("PATCH", path, { frozen });
   const thaw = patch(false);
   await sent;
   const freeze = patch(true);
-  // This gives the freeze time to wrongly overtake the thaw.
-  await Promise.race([freeze, sleep(200)]);
+  // A freeze that wrongly overtakes the thaw needs one read, so it is answered before these are.
+  for (let reads = 0; reads < 3; reads += 1) await api.send("GET", path);
   await release();
   expect([(await thaw).outcome, (await freeze).outcome]).toEqual(["204", "204"]);
   expect(await spend(direct)).toBe("account_frozen");
