@@ -4,7 +4,7 @@ import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { Channel } from "../../src/books/transport/channel.ts";
 import { post } from "../../src/books/writes/post.ts";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
-import { senderOf } from "../../src/client/raw-requests.ts";
+import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { paddingShift, writeEnvelopeHead } from "../../src/protocol/books/envelope.ts";
 import { cellWords, EntryFlag, ItemKind } from "../../src/protocol/books/format.ts";
 import { allocateWords, WordWriter } from "../../src/protocol/books/words.ts";
@@ -116,6 +116,22 @@ test("records have the verified name, and a forbidden call ends no other", async
     by: "keeper",
     verified: true,
   });
+});
+
+test("a caller that may not change the chart can still confirm it after an unknown outcome", async () => {
+  const client = connect([server.port], { tls, token: "shop" });
+  const stop = new AbortController();
+  const send: SendRequest = (request) => {
+    if (request.operation === changeBook) queueMicrotask(() => stop.abort());
+    return senderOf(client)!(request);
+  };
+  const books = await openBooks(withSender(Object.assign(send, { lineage: () => 0 }), client));
+  const changed = { currencies: { CHF: 2 } };
+  await expect(books.define(changed, { signal: stop.signal })).rejects.toMatchObject({
+    outcome: "unknown",
+  });
+  expect(await books.define(chart)).toMatchObject({ changes: [] });
+  await expect(books.define(changed)).rejects.toMatchObject(forbidden);
 });
 
 test("only an administrator posts a copy, whose expected version is not checked", async () => {
