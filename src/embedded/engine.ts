@@ -16,6 +16,8 @@ export interface EngineEvents {
 export interface Engine {
   /** Null for a ledger in memory. */
   backups(): BackupSource | null;
+  /** Whether a move or an exact import is unfinished. */
+  awaitsCopies(): boolean;
   stop(): void;
 }
 
@@ -27,7 +29,7 @@ export interface BackupAccess {
   readonly closed: AbortSignal;
 }
 
-/** By ledger, outside its public interface. `pacioli backup --file` runs a recorder of its own. */
+/** By ledger, outside its public interface. `pacioli backup --file` runs a recorder of its own, and `export` asks the engine. */
 export const backupAccess = new WeakMap<object, BackupAccess>();
 
 /** The options of `openLedger` that concern the engine, already checked. */

@@ -82,5 +82,10 @@ export function openFileEngine(
     onOver: () => {},
     onError: (error) => events.onRefused(error),
   });
-  return { backups: () => server?.backups ?? null, stop: () => server?.stop() };
+  return {
+    backups: () => server?.backups ?? null,
+    // Without a replica, nothing shows that the copy has finished.
+    awaitsCopies: () => server?.replica?.stateMachine.awaitsCopies ?? true,
+    stop: () => server?.stop(),
+  };
 }

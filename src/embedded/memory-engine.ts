@@ -178,6 +178,10 @@ export class MemoryEngine implements Engine {
     return null;
   }
 
+  awaitsCopies(): boolean {
+    return this.parts!.stateMachine.awaitsCopies;
+  }
+
   stop(): void {
     this.end(null);
   }

@@ -19,7 +19,7 @@ test("a server keeps its spool from one nightly backup to the next, and has none
   const ledger = await openLedger(freshDataFile());
   const source = serve.mock.contexts[0] as BackupSource;
   const { links } = recorderLink({
-    engine: { backups: () => source, stop() {} },
+    engine: { awaitsCopies: () => false, backups: () => source, stop() {} },
     cluster: new Uint32Array(4),
     closed: new AbortController().signal,
   });

@@ -3,14 +3,10 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
-import { writeAccount } from "../../src/client/codec.ts";
 import { createClient, TransferFlags } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { readTimestamp } from "../../src/formats/timestamps.ts";
-import { Operation } from "../../src/protocol/operations.ts";
-import { newPage, recordWords } from "../../src/tools/copy/history/page.ts";
-import { sendCopies } from "../../src/tools/copy/move/copies.ts";
-import { SecurityFolder } from "../access/secured.ts";
+import { digestOf, SecurityFolder } from "../access/secured.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { pacioli, ServerProcess, startFresh } from "../support/processes/server.ts";
@@ -91,54 +87,25 @@ test("the printed timestamp combines two exports of a changing cluster", async (
   expect(existsSync(path)).toBe(false);
 });
 
-test("a cluster is not exported until its interrupted import is finished", async () => {
-  const ledger = await emptyLedger();
-  await open(ledger, [
-    { id: 1n, ledger: 1, code: 1 },
-    { id: 2n, ledger: 1, code: 1 },
-  ]);
-  await send(ledger, [move(1n, 1n, 2n, 500n)]);
-  await open(ledger, [{ id: 3n, ledger: 1, code: 1 }]);
-  const inputs = [await exported(ledger, "accounts"), await exported(ledger, "transfers")];
-
-  // What an import leaves if it is killed after the accounts.
-  const { port } = (await startFresh()).server;
-  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
-  const page = newPage(3);
-  for (const [row, account] of (await ledger.lookupAccounts([1n, 2n, 3n])).entries())
-    writeAccount(page, row * recordWords, { ...account, debits_posted: 0n, credits_posted: 0n });
-  await sendCopies(client, Operation.copyAccounts, page);
-  client.destroy();
-
-  const path = newPath("jsonl");
-  const exporting = ["export", `--addresses=${port}`, "--what=balances", path];
-  const early = await inProcess(...exporting);
-  expect(early).toEqual({ code: 1, text: expect.stringContaining("unfinished move or import") });
-  expect(existsSync(path)).toBe(false);
-
-  const files = inputs.map((input) => input.path);
-  expect((await inProcess("import", `--addresses=${port}`, "--resume", ...files)).code).toBe(0);
-  expect((await inProcess(...exporting)).code).toBe(0);
-  const expected = await exported(ledger, "balances");
-  expect(readFileSync(path, "utf8")).toBe(readFileSync(expected.path, "utf8"));
-});
-
 test("three replicas with TLS give the same file after one of them is lost", async () => {
   const cluster = await ClusterProcesses.format(3);
   const { addresses, files } = cluster;
   const security = await SecurityFolder.make([0, 1, 2]);
-  const args = security.withAccess([{ name: "app", certificates: ["app"], admin: "all" }]);
+  const token = "a-token-that-may-only-read-0123456789";
+  const args = security.withAccess([
+    { name: "app", certificates: ["app"], admin: "all" },
+    { name: "reader", tokens: [digestOf(token)], read: "all" },
+  ]);
   const servers = files.map((file) => ServerProcess.spawn(file, { addresses, args }));
   await Promise.all(servers.map((server) => server.untilListening()));
   const { authority, folder } = security;
-  const issued = await authority.issue({ name: "app", usage: "client" });
-  const { ca, cert, key } = writeCredentials(folder, "app", { ca: authority.ca, ...issued });
-  const options = [
-    `--addresses=${addresses}`,
-    `--tls-ca=${ca}`,
-    `--tls-cert=${cert}`,
-    `--tls-key=${key}`,
-  ];
+  const optionsOf = async (name: string): Promise<string[]> => {
+    const issued = await authority.issue({ name, usage: "client" });
+    const { ca, cert, key } = writeCredentials(folder, name, { ca: authority.ca, ...issued });
+    return [`--addresses=${addresses}`, `--tls-ca=${ca}`, `--tls-cert=${cert}`, `--tls-key=${key}`];
+  };
+  const options = await optionsOf("app");
+  const reader = [...(await optionsOf("nobody")), `--token=${token}`];
 
   const ledger = await emptyLedger();
   await open(
@@ -157,7 +124,7 @@ test("three replicas with TLS give the same file after one of them is lost", asy
   for (const isLost of [false, true]) {
     if (isLost) await servers[0]!.kill();
     const path = newPath("jsonl");
-    const result = await inProcess("export", ...options, "--what=balances", path);
+    const result = await inProcess("export", ...reader, "--what=balances", path);
     expect(result).toEqual({ code: 0, text: expect.stringContaining("exported 2 rows") });
     expect(readFileSync(path, "utf8")).toBe(expected);
   }

@@ -1,6 +1,7 @@
 /** Three servers whose files cannot grow. test/consensus/full-disks.test.ts has the decisions; this is their wiring. */
 import { execFileSync } from "node:child_process";
 import { statSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
@@ -8,7 +9,7 @@ import type { ClusterStatus } from "../../src/tools/status/judge.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { untilLevel } from "../support/processes/levels.ts";
-import { cleanUp, pacioli } from "../support/processes/server.ts";
+import { cleanUp, pacioli, temporaryFolder } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
 
 afterAll(cleanUp);
@@ -69,6 +70,10 @@ test("a full cluster answers reads, says why writes wait, and resumes when two r
   const report = JSON.parse(stdout) as ClusterStatus;
   expect(report.replicas.map(({ health }) => health)).toEqual(replicas.map(() => "disk_full"));
   expect(status).not.toBe(0);
+  const accounts = join(temporaryFolder(), "accounts.csv");
+  expect(
+    pacioli(["export", `--addresses=${cluster.addresses}`, "--what=accounts", accounts]),
+  ).toMatchObject({ status: 0, stderr: "" });
 
   const giveRoom = (replica: number): void => {
     execFileSync("prlimit", [`--pid=${cluster.servers[replica]!.processId}`, "--fsize=unlimited:"]);

@@ -5,20 +5,21 @@
  */
 import { readCatalog } from "../../backup/catalog.ts";
 import { aroundDamage, planRestore, type Until } from "../../backup/plan.ts";
+import type { ExtendedClient } from "../../client/client.ts";
 import { formatLevel } from "../../core/format-level.ts";
-import { type AnyExport, exportAny } from "../../tools/copy/export/export-any.ts";
-import type { Exported } from "../../tools/copy/export/export-file.ts";
+import type { AnyExport } from "../../tools/copy/export/export-any.ts";
 import { progressOf, withBackupLedger } from "../../tools/restore/open-backup.ts";
 import { CommandError } from "../command-error.ts";
 import type { Progress } from "../progress.ts";
 
-/** @throws {BackupError | CommandError} */
-export async function exportBackup(
+/** @param write - Exports the ledger as of a time. @throws {BackupError | CommandError} */
+export async function exportBackup<Result>(
   folder: string,
   backupId: string | undefined,
   options: AnyExport,
   progress: Progress,
-): Promise<Exported> {
+  write: (ledger: ExtendedClient, until: bigint) => Promise<Result>,
+): Promise<Result> {
   const wanted = options.until;
   const plan = await aroundDamage(await readCatalog(folder, { id: backupId }), (catalog) => {
     const reached = catalog.ranges.at(-1)?.last;
@@ -37,7 +38,5 @@ export async function exportBackup(
   }
   // Expiries after the last op would be the temporary ledger's own.
   const until = wanted !== undefined && wanted < plan.last.time ? wanted : plan.last.time;
-  return withBackupLedger(plan, options.path, progress, (ledger) =>
-    exportAny(ledger, { ...options, until, progress }),
-  );
+  return withBackupLedger(plan, options.path, progress, (ledger) => write(ledger, until));
 }

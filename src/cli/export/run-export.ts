@@ -9,14 +9,11 @@ import { formatTimestamp } from "../../formats/timestamps.ts";
 import { type AnyExport, exportAny } from "../../tools/copy/export/export-any.ts";
 import type { Exported } from "../../tools/copy/export/export-file.ts";
 import { latestTimestamp } from "../../tools/copy/history/snapshot.ts";
-import { isTigerBeetle } from "../../tools/copy/tigerbeetle.ts";
-import { askCluster } from "../../tools/status/cluster-status.ts";
-import { judge } from "../../tools/status/judge.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import { readClientSecurity } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
 import { Progress } from "../progress.ts";
 import { withFile } from "../with-file.ts";
+import { clusterAwaitsCopies, ledgerAwaitsCopies } from "./unfinished-copy.ts";
 import { type ClusterValues, withCluster } from "./with-cluster.ts";
 
 interface Run extends AnyExport, ClusterValues {
@@ -29,13 +26,17 @@ interface Run extends AnyExport, ClusterValues {
   readonly json: boolean;
 }
 
+interface Written extends Exported {
+  /** The data file or the backup has an unfinished move or import. */
+  readonly mayLackRecords?: boolean;
+}
+
 export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   const { what, path, format } = run;
   refuseExisting(path);
   const progress = new Progress(terminal);
-  const { rows, until, hasBookRows } = await exportFrom(run, progress, terminal).finally(() =>
-    progress.clear(),
-  );
+  const written = await exportFrom(run, progress, terminal).finally(() => progress.clear());
+  const { rows, until, hasBookRows, mayLackRecords } = written;
   const time = formatTimestamp(until);
   terminal.out(
     run.json
@@ -47,44 +48,56 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
     terminal.error(
       "pacioli: the file has rows of books, but not their names or dates; export those with --what=books.\n",
     );
+  if (mayLackRecords) {
+    throw new CommandError(
+      `the export was written, but may lack records, because the ${run.from === undefined ? "data file" : "backup"} has an unfinished move or import; ` +
+        "use it only to rescue data, or export again from a ledger in which that has finished.",
+    );
+  }
   return 0;
 }
 
-async function exportFrom(run: Run, progress: Progress, terminal: Terminal): Promise<Exported> {
+/**
+ * Copied records arrive with past timestamps, so a ledger with an unfinished copy lacks part of its snapshot. A cluster
+ * is refused, because it can finish. A data file or a backup may be all that is left, so the command fails only after
+ * it has written the file.
+ */
+async function exportFrom(run: Run, progress: Progress, terminal: Terminal): Promise<Written> {
+  const exportLocal = async (ledger: ExtendedClient, until = run.until): Promise<Written> => ({
+    ...(await exportAny(ledger, { ...run, until, progress })),
+    mayLackRecords: ledgerAwaitsCopies(ledger),
+  });
   if (run.from !== undefined) {
     const { exportBackup } = await import("./from-backup.ts");
-    return exportBackup(run.from, run["backup-id"], run, progress);
+    return exportBackup(run.from, run["backup-id"], run, progress, exportLocal);
   }
-  const exportLive = async (client: ExtendedClient): Promise<Exported> => {
-    if (run.file === undefined && !(await isTigerBeetle(client))) await refuseUnfinished(run);
-    const { until = 0n } = run;
-    // The cluster's clock may be ahead of this machine's.
-    if (until > BigInt(Date.now() + 1) * 1_000_000n && until > (await latestTimestamp(client))) {
+  const consequence = "No file was written.";
+  if (run.file !== undefined) {
+    const note = (text: string): void => terminal.error(`pacioli: ${visible(text)}\n`);
+    const use = { ifMissing: "check --file", consequence, purpose: "snapshot", note } as const;
+    return withFile(run.file, use, async (ledger) => {
+      await refuseFuture(ledger, run);
+      return exportLocal(ledger);
+    });
+  }
+  const values = { ...run, onlyReads: true };
+  return withCluster(run.addresses, values, consequence, async (client, askStatus) => {
+    if (await clusterAwaitsCopies(client, askStatus)) {
       throw new CommandError(
-        `--until=${formatTimestamp(until)} is in the future; omit it to export everything so far.`,
+        "the cluster has an unfinished move or import, so the file could lack records; " +
+          "let it end, run 'pacioli move --finish' or 'pacioli import --resume', or rescue what is there by exporting a backup with --from.",
       );
     }
+    await refuseFuture(client, run);
     return exportAny(client, { ...run, progress });
-  };
-  const consequence = "No file was written.";
-  const note = (text: string): void => terminal.error(`pacioli: ${visible(text)}\n`);
-  return run.file === undefined
-    ? withCluster(run.addresses, { ...run, onlyReads: true }, consequence, exportLive)
-    : withFile(
-        run.file,
-        { ifMissing: "check --file", consequence, purpose: "snapshot", note },
-        exportLive,
-      );
+  });
 }
 
-/** Copied records arrive with past timestamps, so the file would lack some of its snapshot. A follower may lag. */
-async function refuseUnfinished(run: Run): Promise<void> {
-  const { leader, replicas } = judge(
-    await askCluster(run.addresses, run.cluster, readClientSecurity(run)),
-  );
-  if (!replicas.some((one) => one.replica === leader?.replica && one.copyUnfinished)) return;
-  throw new CommandError(
-    "the cluster has an unfinished move or import, so the file could lack records; " +
-      "let it end, or run 'pacioli move --finish' or 'pacioli import --resume'.",
-  );
+async function refuseFuture(client: ExtendedClient, { until = 0n }: Run): Promise<void> {
+  // The cluster's clock may be ahead of this machine's.
+  if (until > BigInt(Date.now() + 1) * 1_000_000n && until > (await latestTimestamp(client))) {
+    throw new CommandError(
+      `--until=${formatTimestamp(until)} is in the future; omit it to export everything so far.`,
+    );
+  }
 }

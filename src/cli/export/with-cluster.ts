@@ -5,6 +5,7 @@ import { senderOf } from "../../client/raw-requests.ts";
 import { replicasMax } from "../../core/limits.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { readableReleaseMin, releaseText } from "../../protocol/release.ts";
+import { askCluster, type ReplicaAnswer } from "../../tools/status/cluster-status.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { ClientCredentials } from "../client-credentials.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
@@ -26,12 +27,15 @@ export interface ClusterValues extends ClientTlsValues {
   readonly standbys?: readonly SocketAddress[];
 }
 
+/** Asks the client's replicas once, with its credentials. */
+export type AskStatus = () => Promise<readonly ReplicaAnswer[]>;
+
 /** @param consequence - A sentence for after a failed request. */
 export async function withCluster<Result>(
   addresses: readonly SocketAddress[],
   values: ClusterValues,
   consequence: string,
-  use: (client: ExtendedClient) => Promise<Result>,
+  use: (client: ExtendedClient, askStatus: AskStatus) => Promise<Result>,
 ): Promise<Result> {
   if (addresses.length > replicasMax) {
     throw new CommandError(
@@ -39,6 +43,7 @@ export async function withCluster<Result>(
     );
   }
   const credentials = values.withoutTls ? undefined : ClientCredentials.read(values);
+  const security = credentials?.watchForClient();
   const client = createClient({
     cluster_id: values.cluster,
     replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
@@ -46,7 +51,7 @@ export async function withCluster<Result>(
     standbyAddresses: values.standbys?.map(({ host, port }) => formatAddress(host, port)),
     connectTimeoutMs,
     timeoutMs,
-    ...credentials?.watchForClient(),
+    ...security,
   });
   try {
     if (values.onlyReads) {
@@ -54,7 +59,7 @@ export async function withCluster<Result>(
       // Only a call that is open during an eviction learns its reason.
       await client.lookupAccounts([1n]);
     }
-    return await use(client);
+    return await use(client, () => askCluster(addresses, values.cluster, security));
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
     if (values.onlyReads && error.code === ErrorCodes.ERR_CLIENT_RELEASE_TOO_HIGH) {

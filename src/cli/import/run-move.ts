@@ -7,11 +7,9 @@ import { formatTimestamp } from "../../formats/timestamps.ts";
 import { checkMove } from "../../tools/copy/move/check.ts";
 import { probeCopies } from "../../tools/copy/move/copies.ts";
 import { type Counts, movePass } from "../../tools/copy/move/move.ts";
-import { askCluster } from "../../tools/status/cluster-status.ts";
-import { judge } from "../../tools/status/judge.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import { readClientSecurity } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
+import { clusterAwaitsCopies } from "../export/unfinished-copy.ts";
 import { type ClusterValues, withCluster } from "../export/with-cluster.ts";
 import { Progress } from "../progress.ts";
 
@@ -48,8 +46,11 @@ export async function runMove(run: Run, terminal: Terminal): Promise<number> {
     onlyReads: true,
     withoutTls: true,
   };
-  await withCluster(run.addresses, run, "Nothing was copied.", async (target) => {
+  await withCluster(run.addresses, run, "Nothing was copied.", async (target, askStatus) => {
     await probeCopies(target);
+    // First, because the advice of the check would end the move with transfers at the wrong times.
+    if (run.check && (await clusterAwaitsCopies(target, askStatus)))
+      throw new CommandError(unfinished);
     await withCluster(run.from, old, "To continue the move, repeat the command.", (source) =>
       run.check
         ? check({ source, target }, run, terminal)
@@ -69,8 +70,6 @@ async function resolved(addresses: readonly SocketAddress[]): Promise<string[]> 
 }
 
 async function check(sides: Sides, run: Run, terminal: Terminal): Promise<void> {
-  // First, because the advice below would end the move with transfers at the wrong times.
-  if (await isUnfinished(run)) throw new CommandError(unfinished);
   const bar = new Progress(terminal);
   const { compareSince } = run;
   const checked = await checkMove({ ...sides, compareSince, bar }).finally(() => bar.clear());
@@ -91,25 +90,6 @@ async function check(sides: Sides, run: Run, terminal: Terminal): Promise<void> 
     );
   }
   terminal.out("the new cluster has every account and transfer of the old one\n");
-}
-
-/** Only the primary's answer counts: a follower may not have executed the first copy yet. */
-async function isUnfinished(run: Run): Promise<boolean> {
-  const { leader, replicas } = judge(
-    await askCluster(run.addresses, run.cluster, readClientSecurity(run)),
-  );
-  const primary = replicas.find(({ replica }) => leader !== null && replica === leader.replica);
-  if (primary?.health !== "ready") {
-    throw new CommandError(
-      "the new cluster has no primary that is ready; see 'pacioli status', and repeat the command.",
-    );
-  }
-  if (primary.copyUnfinished === null) {
-    throw new CommandError(
-      "the new cluster does not report whether the move is finished; upgrade it to this version, and repeat the command.",
-    );
-  }
-  return primary.copyUnfinished;
 }
 
 async function copy(
