@@ -34,6 +34,8 @@ const draft = new RegExp(`^${draftsName}/[0-9a-f]{16}(\\..*)?$`);
  */
 export async function lockFolder(folder: Folder): Promise<() => void> {
   await writing(folder.path, () => makeFolder(folder, "."));
+  const volatile = folder.host.files.volatileText(folder.path);
+  if (volatile !== null) throw new BackupError(`${volatile}.`);
   const entries = await listStored(folder, ".", 1);
   if (!isBackupFolder(folder) && !entries.every((entry) => harmless.test(entry))) {
     throw new BackupError(

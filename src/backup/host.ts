@@ -43,6 +43,8 @@ export interface Files {
   list(path: string): Promise<string[]>;
   /** On the disk of this folder. Infinity if its file system does not say. */
   freeBytes(path: string): Promise<number>;
+  /** Why a reboot would erase this folder, and what to do, without a full stop. Null if it may hold a backup. */
+  volatileText(path: string): string | null;
   /** With its parents. Resolves with the first folder that it had to create. */
   makeFolder(path: string): Promise<string | undefined>;
   syncFolder(path: string): Promise<void>;

@@ -11,6 +11,7 @@ import { closeQuietly } from "../native/system/clean-up.ts";
 import { syncDirectory } from "../native/system/create-data-file.ts";
 import { withFlush } from "../native/system/flush.ts";
 import { platform } from "../native/system/platform.ts";
+import { volatileText } from "../native/system/volatile-file.ts";
 import { BackupError } from "./backup-error.ts";
 import { openForDiskReads, readFlags } from "./disk-reads.ts";
 import type { Files, Folder, Host } from "./host.ts";
@@ -29,6 +30,7 @@ const files: Files = {
     const disk = await statfs(path).catch(() => null);
     return disk === null || disk.blocks === 0 ? Number.POSITIVE_INFINITY : disk.bavail * disk.bsize;
   },
+  volatileText: (path) => volatileText(path, "the backup"),
   makeFolder: (path) => mkdir(path, { recursive: true, mode: 0o700 }),
   async syncFolder(path) {
     if (!platform.syncsFolders) return syncDirectory(path);

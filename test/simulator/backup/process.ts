@@ -111,6 +111,7 @@ export class Process implements Host {
       this.call("fsync", path, () => this.disk.sync(this.disk.directory(path, "open"))),
     rename: (from, to) => this.call("rename", to, () => this.disk.rename(from, to)),
     remove: (path) => this.call("unlink", path, () => this.disk.remove(path)),
+    volatileText: () => null,
     removeFolder: (path) => this.call("rmdir", path, () => this.disk.remove(path)),
     lock: (path) => {
       if (this.disk.locks.has(path)) return null;
