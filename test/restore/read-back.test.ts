@@ -75,22 +75,17 @@ test("a bad write to the first file is not handed on, and a resize retires no ol
   expect((await inspect(source)).superblock).toMatchObject({ retirement: null });
 });
 
-test("damage that the operator has accepted in the source is copied, but not called complete", async () => {
+test("damage in the source that would stop every replica is not blamed on the new files' disk", async () => {
   const damaged = sources.map((path) => {
     const copy = join(temporaryFolder(), "damaged");
     copyFileSync(path, copy);
     spoil(copy, places["a block"]);
     return copy;
   });
-  expect((await restore([damaged[primary.index]!], 3, ["--damaged"])).status).toBe(0);
-  for (const resize of [[], ["--replica-count=2"]]) {
-    const { status, stdout, stderr } = await restore(damaged, resize.length > 0 ? 2 : 3, [
-      "--dry-run",
-      "--damaged",
-      ...resize,
-    ]);
-    expect([status, stderr]).toEqual([0, expect.stringContaining("may fail to start")]);
-    expect(stdout).not.toContain("is included");
+  for (const from of [[damaged[primary.index]!], damaged]) {
+    const { status, stdout, stderr } = await restore(from, 3, ["--damaged"]);
+    expect([status, stderr]).toEqual([1, expect.stringContaining("would not start")]);
+    expect(stdout).not.toMatch(/restored|is included/);
   }
 });
 

@@ -2,7 +2,7 @@
 import { readCatalog } from "../../backup/catalog.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { type Choice, isFolder, type Reach, withChoice } from "../../tools/restore/choose.ts";
-import { restoreFromFile, type Targets } from "../../tools/restore/new-files.ts";
+import { checkStarts, restoreFromFile, type Targets } from "../../tools/restore/new-files.ts";
 import { riskOfFork } from "../../tools/restore/resize.ts";
 import { Refusal } from "../../wal/refusal.ts";
 import { CommandError } from "../command-error.ts";
@@ -41,7 +41,7 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
 }
 
 const damagedText =
-  "the new files get the damaged blocks, so a replica may fail to start or stop later; prefer a backup, and keep all sources.";
+  "the new files get the damaged blocks, so a replica stops when it reads one; prefer a backup, and keep all sources.";
 
 async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
   const { source } = choice;
@@ -50,7 +50,6 @@ async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
   for (const reason of choice.passedOver) run.print(reason);
   if (from.length > 1) run.print(`the sources are of one history; taking '${source.path}'`);
   for (const line of borrowedText(choice)) run.print(line);
-  if (choice.isDamaged) run.warn(damagedText);
   if (targets.resizes) return resize(choice, targets, run, (next) => create(choice, next, run));
   const fork = riskOfFork(choice.sources, null);
   if (fork !== null) throw new CommandError(`${fork}.`);
@@ -62,6 +61,10 @@ async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
 async function create(choice: Choice, targets: Targets, run: RestoreRun): Promise<void> {
   const { source, op, log } = choice;
   if (source.kind === "backup") return restoreBackup(source.plan.catalog, targets, run);
+  if (choice.isDamaged) {
+    await checkStarts(source, log, targets);
+    run.warn(damagedText);
+  }
   if (!run.settings.dryRun) await restoreFromFile(source, log, targets);
   run.printRestored(targets, `op ${op}${leftOutText(choice)}`);
 }

@@ -324,13 +324,25 @@ export class FileSource implements JournalLog {
 
   /** Replays the committed ops on a temporary copy next to `beside`. */
   lastRows(beside: string, onProgress: OnProgress): Promise<LastRows> {
-    const onCopied: OnProgress = (_, done, all) => onProgress("comparing", done, all);
-    return this.withCopy({ path: beside, keeps: false }, onCopied, async (draft) => {
+    const log = Array.from({ length: this.opCommitted - this.checkpointOp }, (_, index) => ({
+      ...this.marks.get(this.checkpointOp + 1 + index)!,
+      holder: this,
+    }));
+    return this.replay(log, beside, (_, done, all) => onProgress("comparing", done, all));
+  }
+
+  /** Opens the checkpoint and executes the log, as a replica does at its start, on a temporary copy next to `beside`. */
+  replay(
+    log: readonly Prepare<FileSource>[],
+    beside: string,
+    onProgress: OnProgress,
+  ): Promise<LastRows> {
+    return this.withCopy({ path: beside, keeps: false }, onProgress, async (draft) => {
       const copy = new OfflineFile(this.path, draft.quickIo, draft.file);
       const replay = new Replay(systemHost, draft, await copy.openSuperblock(), copy);
       await replay.open();
-      for (let op = this.content.checkpointOp + 1; op <= this.opCommitted; op += 1) {
-        await replay.execute(this.readPrepare(this.marks.get(op)!, this.memory));
+      for (const prepare of log) {
+        await replay.execute(prepare.holder.readPrepare(prepare, this.memory));
       }
       await replay.finish();
       return replay.lastRows;

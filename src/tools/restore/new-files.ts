@@ -21,6 +21,7 @@ import {
 } from "node:fs";
 import { copyFile, open } from "node:fs/promises";
 import { dirname } from "node:path";
+import { BackupError } from "../../backup/backup-error.ts";
 import type { LastRows } from "../../backup/last-rows.ts";
 import { OfflineFile } from "../../backup/offline-file.ts";
 import type { OnProgress } from "../../backup/plan.ts";
@@ -151,6 +152,27 @@ export function restoreFromFile(
     });
     files.drafts.push(openDataFile(path, { directIo: false }));
   });
+}
+
+/**
+ * For a source with damaged blocks. Whether a start needs one of them depends on the log, so only a trial can tell.
+ * Files that fail it are of no use: an export must open them too, and `inspect` reads the source just as well.
+ * @throws {UserError | DataFileError}
+ */
+export async function checkStarts(
+  source: FileSource,
+  log: readonly Prepare<FileSource>[],
+  { paths, onProgress }: Targets,
+): Promise<void> {
+  try {
+    await source.replay(log, draftOf(paths[0]!), onProgress);
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    throw new UserError(
+      `files made from '${source.path}' would not start, so none was created; keep it, but give a backup or ` +
+        `another copy in its place. The cause: ${error.message}`,
+    );
+  }
 }
 
 /** By how much the zones before the grid grow. It may be negative. */
