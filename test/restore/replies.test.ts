@@ -14,8 +14,8 @@ import { load, save } from "./saved-files.ts";
 
 afterAll(cleanUp);
 
-/** The first of two files has lost its stored replies. An idle client's reply is not in the log after the checkpoint. */
-function withoutReplies(hasIdleClient: boolean) {
+/** The first of two files, or both, lost the stored replies. An idle client's reply is not in the log after the checkpoint. */
+function withoutReplies(hasIdleClient: boolean, count = 1) {
   const [cluster, primary, one, two] = begin();
   if (hasIdleClient) newClient(cluster);
   const { op } = primary.replica;
@@ -25,7 +25,8 @@ function withoutReplies(hasIdleClient: boolean) {
   stopAll(cluster);
   const layout = new DataFileLayout(one.format);
   for (let slot = 0; slot < layout.clientsMax; slot += 1) {
-    one.io.poke(layout.replyAt(slot), new Uint8Array(sectorSize).fill(0xa5));
+    for (const { io } of [one, two].slice(0, count))
+      io.poke(layout.replyAt(slot), new Uint8Array(sectorSize).fill(0xa5));
   }
   // Among equals, the first name is taken.
   const folder = temporaryFolder();
@@ -50,6 +51,13 @@ test("without another file, the sessions end", async () => {
   const { cluster, head, damaged, sessionsEndedOp } = withoutReplies(true);
   await expectRestored(cluster, [damaged], head);
   expect(await sessionsEndedOp([damaged])).toBe(head.op);
+});
+
+test("a resize needs no reply, because it ends the sessions anyway", async () => {
+  const { damaged, intact: other } = withoutReplies(true, 2);
+  const { status, stdout, stderr } = await restore([damaged, other], 2, ["--replica-count=2"]);
+  expect([status, stderr]).toEqual([0, ""]);
+  expect(stdout).toContain("is included");
 });
 
 test("a reply that the log replaces is not needed", async () => {

@@ -24,9 +24,14 @@ export async function resize(
     fork ??
     riskOfLoss(sources, op) ??
     (readOnly && `'${readOnly.path}' is read-only and cannot be retired; make it writable`);
-  if (risk && !acceptsLoss) {
+  const damage =
+    isDamaged &&
+    `the new files would get the damaged blocks of '${source.path}'; add an intact source that reaches as far`;
+  // --accept-loss accepts both, so the refusal names both.
+  const risks = [risk, damage].filter(Boolean).join("; also, ");
+  if (risks && !acceptsLoss) {
     throw new CommandError(
-      `a resize could lose acknowledged ops: ${risk} (after a disaster, --accept-loss goes ahead).`,
+      `a resize could lose acknowledged ops: ${risks} (after a disaster, --accept-loss goes ahead).`,
     );
   }
   const beforeNaming = async (): Promise<void> => {
@@ -37,8 +42,8 @@ export async function resize(
   };
   await create({ ...targets, beforeNaming });
   if (risk) warn(acceptedLossText);
-  else if (!isDamaged)
-    print("every op that was acknowledged before these data files stopped is included");
+  if (damage) warn(acceptedDamageText);
+  if (!risks) print("every op that was acknowledged before these data files stopped is included");
   if (fork !== null) warn(acceptedForkText);
   printFormat(source.identity, targets, run);
   if (dryRun) {
@@ -57,6 +62,10 @@ export async function resize(
 export function printFormat(old: Identity, { replicaCount }: Targets, run: RestoreRun): void {
   for (const line of formatLines(run.settings.resize ?? {}, old, replicaCount)) run.print(line);
 }
+
+const acceptedDamageText =
+  "acknowledged records may be lost with the damaged blocks; to go back to the old files, remove the new ones before " +
+  "they serve, and run 'pacioli retire --undo' on the old ones.";
 
 const acceptedForkText =
   "an earlier resize made another cluster of this ledger, whose ops are missing here; stop that one too, and " +

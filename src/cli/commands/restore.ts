@@ -53,7 +53,7 @@ const options = {
     defaultText: "as before",
   }),
   "accept-loss": flag(
-    "Resize even if the sources may lack acknowledged ops, as a backup alone may",
+    "Resize even if acknowledged ops may be lost, as with damaged blocks or a backup alone",
   ),
   until: text({
     help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
@@ -81,7 +81,7 @@ const options = {
     valueName: "CODE",
   }),
   "dry-run": flag("Check everything that the restore would read, and create no FILE"),
-  damaged: flag("Last resort: restore what remains of a damaged data file"),
+  damaged: flag("Last resort: restore what remains of a damaged data file, if that can start"),
 };
 
 export const restoreCommand = defineCommand({
