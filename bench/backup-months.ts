@@ -8,7 +8,7 @@
  * Usage: node scripts/bench.mjs backup-months [--days=30] [--hours=3] [--seconds=60] [--folder=PATH]
  *   --hours=N      that are not joined yet, at least 3; 720 gives the folder that 0.4.0 leaves
  *   --seconds=N    for which the joined folder is followed
- *   --folder=PATH  where the backup goes; default: TMPDIR, as the data file, which is much quicker in /dev/shm
+ *   --folder=PATH  where the backup goes; default: TMPDIR, as the data file; TMPDIR=/dev/shm is much quicker
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";

@@ -360,7 +360,7 @@ test("of a damaged copy a file is made when that is wanted", async () => {
   const blocks = rotten("blocks", ...[1, 2, 3, 4, 5, 6].map((block) => layout.blockAt(block)));
   expect((await restore(blocks)).stderr).toMatch(/the checkpoint in '.*blocks' is damaged/);
   expect((await restore(blocks, "--damaged")).stderr).toMatch(
-    /^pacioli: files made from '.*blocks' would not start, .*\n$/,
+    /^pacioli: a trial copy of '.*blocks' in .* did not start, .*\n$/,
   );
 });
 

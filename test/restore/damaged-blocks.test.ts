@@ -1,5 +1,5 @@
 /** `--damaged` with a checkpoint that has a damaged block: what a restore reports is what a start then finds. */
-import { closeSync, openSync, writeSync } from "node:fs";
+import { closeSync, openSync, readdirSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../src/client/index.ts";
@@ -71,9 +71,17 @@ test.each(["manifest", needed])("no file is made if a start needs the block (%s)
     const { status, stdout, stderr } = await restore([source], 1, ["--damaged", ...args]);
     expect(status).toBe(1);
     expect(stdout).not.toMatch(/restore|retire/);
-    expect(stderr).toMatch(/^pacioli: files made from .* would not start.*grid block \d+ /);
+    expect(stderr).toMatch(/^pacioli: a trial copy of .* did not start.*grid block \d+ /);
   }
   await expect(ServerProcess.start(source)).rejects.toThrow(name);
+});
+
+test("a trial removes the copy that an interrupted one has left", async () => {
+  const folder = temporaryFolder();
+  copyDataFile(intact, join(folder, "0.pacioli.01234567.draft.89abcdef.draft"));
+  const args = ["--damaged", "--dry-run"];
+  expect((await restore([await damagedIn(spare)], 1, args, folder)).status).toBe(0);
+  expect(readdirSync(folder)).toEqual([]);
 });
 
 test("a file that starts without the block is restored with a warning", async () => {

@@ -84,7 +84,7 @@ test("damage in the source that would stop every replica is not blamed on the ne
   });
   for (const from of [[damaged[primary.index]!], damaged]) {
     const { status, stdout, stderr } = await restore(from, 3, ["--damaged"]);
-    expect([status, stderr]).toEqual([1, expect.stringContaining("would not start")]);
+    expect([status, stderr]).toEqual([1, expect.stringContaining("did not start")]);
     expect(stdout).not.toMatch(/restored|is included/);
   }
 });

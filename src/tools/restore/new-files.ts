@@ -164,13 +164,17 @@ export async function checkStarts(
   log: readonly Prepare<FileSource>[],
   { paths, onProgress }: Targets,
 ): Promise<void> {
+  const path = paths[0]!;
+  // An interrupted trial has left its copy, which takes the room that this one needs.
+  removeLeftDrafts(path);
+  checkSpace([path], source.file.sizeBytes);
   try {
-    await source.replay(log, draftOf(paths[0]!), onProgress);
+    await source.replay(log, draftOf(path), onProgress);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     throw new UserError(
-      `files made from '${source.path}' would not start, so none was created; keep it, but give a backup or ` +
-        `another copy in its place. The cause: ${error.message}`,
+      `a trial copy of '${source.path}' in '${dirname(path)}' did not start, so no file was created; if the cause is a ` +
+        `damaged block, give a backup or another copy instead. The cause: ${error.message.replace(`'${source.path}': `, "")}`,
     );
   }
 }
