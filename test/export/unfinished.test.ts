@@ -163,7 +163,9 @@ test.for(["file", "from"])(
     const first = await exportFrom(place, accounts, "accounts");
     expect(first).toMatchObject(unfinished);
     const until = /--until=\S+/.exec(first.stdout)![0];
-    expect(await pacioliHere(["export", place, until, transfers])).toMatchObject(unfinished);
+    const second = await pacioliHere(["export", place, until, "--json", transfers]);
+    expect(second).toMatchObject(unfinished);
+    expect(JSON.parse(second.stdout)).toMatchObject({ mayLackRecords: true });
     const { port } = (await startFresh()).server;
     expect(await pacioliHere(["import", `--addresses=${port}`, accounts, transfers])).toMatchObject(
       { status: 0, stdout: expect.stringContaining("imported 3 accounts and 0 transfers") },

@@ -20,7 +20,7 @@ export const exportCommand = defineCommand({
   description:
     "Writes FILE from one consistent snapshot of a running cluster, a data file or a backup. It prints the " +
     "snapshot's timestamp: give that as --until to export more files of the same snapshot. " +
-    "FILE appears only when it is complete, and is never overwritten. 'pacioli import' reads " +
+    "FILE appears only when it is fully written, and is never overwritten. 'pacioli import' reads " +
     "files of accounts and transfers into an empty cluster.",
   options: {
     ...clusterOptions(),

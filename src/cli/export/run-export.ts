@@ -40,7 +40,14 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   const time = formatTimestamp(until);
   terminal.out(
     run.json
-      ? formatJson({ file: path, what, format, rows, until: time })
+      ? formatJson({
+          file: path,
+          what,
+          format,
+          rows,
+          until: time,
+          ...(mayLackRecords && { mayLackRecords }),
+        })
       : `exported ${formatCount(rows)} ${rows === 1 ? "row" : "rows"} of ${what} to '${visible(path)}'\n` +
           `for more files of this snapshot, add --until=${time}\n`,
   );
