@@ -198,6 +198,28 @@ test("a file of an earlier attempt stops, although it never met one of the repli
   expect(cluster.client.session).toBe(log!.op + 1);
 });
 
+test("a follower of an earlier attempt evicts no client of the restored cluster before it stops", () => {
+  const { cluster, copy, late, other, leftOver } = firstAttempt();
+  late.start();
+  cluster.askTimes(5);
+  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  cluster.until(() => false, 3);
+  expect(cluster.primary?.index).toBe(other.index);
+  for (const node of cluster.nodes) node.stop();
+  for (const node of [late, other]) restore(node, copy, true, 200 + node.index);
+  for (const node of [late, other]) node.start();
+  newClient(cluster);
+  cluster.ask();
+  leftOver.mayEnd = true;
+  leftOver.start();
+  cluster.until(() => false, 2);
+  // Its own history has the op of the client's `register`, but not the session.
+  expect(leftOver.replica.commitMin).toBeGreaterThanOrEqual(cluster.client.session);
+  expect(leftOver.ended).toBe(null);
+  leftOver.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
+  expect(cluster.evictions).toEqual([]);
+});
+
 test("one file that is restored again does not stop the cluster", () => {
   const { cluster, copy, late, other } = firstAttempt();
   // Its restore was slow, so by its time alone it would belong to the second attempt.
