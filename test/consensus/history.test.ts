@@ -216,6 +216,7 @@ test("a follower of an earlier attempt evicts no client of the restored cluster 
   // Its own history has the op of the client's `register`, but not the session.
   expect(leftOver.replica.commitMin).toBeGreaterThanOrEqual(cluster.client.session);
   expect(leftOver.ended).toBe(null);
+  expect(leftOver.replica.isNormalFollower).toBe(true);
   leftOver.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
   expect(cluster.evictions).toEqual([]);
 });

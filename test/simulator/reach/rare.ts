@@ -15,9 +15,6 @@ export const rare: Readonly<Record<string, string>> = {
   "PeerWatch.belongs: no": "test/consensus/odd-file.test.ts",
   "PeerWatch.hasDiverged: yes": "test/consensus/peer-watch.test.ts",
   "PeerWatch.hasOtherHistory: yes": "test/consensus/peer-watch.test.ts",
-  // The bus asks only about a connection from a peer that it should have dialled itself.
-  "PeerWatch.isStranger": "test/consensus/strays.test.ts",
-  "PeerWatch.isStranger: no": "test/consensus/strays.test.ts",
   "PeerWatch.isStranger: yes": "test/consensus/strays.test.ts",
   "PeerFormats.isOdd": "test/consensus/odd-format.test.ts",
   "PeerWatch.mayLeaveFor: no": "test/consensus/peer-watch.test.ts",
