@@ -492,10 +492,8 @@ test("the last pass notices a write after its comparison", async () => {
 nightlyTest(
   "move and export read a server of an older release, down to the first that is safe",
   async () => {
-    const [from, to] = (await Promise.all([startFresh(), startFresh()])).map(
-      ({ server }) => server.port,
-    );
-    const client = createClient({ cluster_id: 0n, replica_addresses: [from!] });
+    const [from, to] = [await likeTigerBeetle(), (await startFresh()).server.port];
+    const client = createClient({ cluster_id: 0n, replica_addresses: [from] });
     await open(client, [makeAccount(1n), makeAccount(2n)]);
     await send(client, [move(1n, 1n, 2n, 5n)]);
     client.destroy();
@@ -506,7 +504,7 @@ nightlyTest(
         .on("error", () => {})
         .once("data", (ping: Buffer) => {
           if (ping.readUInt32LE(frame.at.release) <= release) {
-            const far = connect(from!, "127.0.0.1").on("error", () => {});
+            const far = connect(from, "127.0.0.1").on("error", () => {});
             far.write(ping);
             near.pipe(far).pipe(near);
             return;
