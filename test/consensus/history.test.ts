@@ -198,13 +198,25 @@ test("a file of an earlier attempt stops, although it never met one of the repli
   expect(cluster.client.session).toBe(log!.op + 1);
 });
 
-test("a follower of an earlier attempt evicts no client of the restored cluster before it stops", () => {
+/** The restore was repeated without one follower, which has now met the new primary, and has not yet stopped. */
+function withLeftOverFollower() {
   const { cluster, copy, late, other, leftOver } = firstAttempt();
   late.start();
   cluster.askTimes(5);
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
   cluster.until(() => false, 3);
   expect(cluster.primary?.index).toBe(other.index);
+  const discardedWrite = cluster.client.lastRequest!;
+  // A restarted follower executes only what later ops show to be committed.
+  newClient(cluster);
+  cluster.askTimes(2);
+  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  const repeatTo = (node: Node): number => {
+    const onReply = vi.spyOn(cluster, "onReply").mockClear();
+    node.receive(discardedWrite, fromReplica);
+    return onReply.mock.calls.length;
+  };
+  expect(repeatTo(leftOver)).toBe(1);
   for (const node of cluster.nodes) node.stop();
   for (const node of [late, other]) restore(node, copy, true, 200 + node.index);
   for (const node of [late, other]) node.start();
@@ -213,12 +225,22 @@ test("a follower of an earlier attempt evicts no client of the restored cluster 
   leftOver.mayEnd = true;
   leftOver.start();
   cluster.until(() => false, 2);
-  // Its own history has the op of the client's `register`, but not the session.
-  expect(leftOver.replica.commitMin).toBeGreaterThanOrEqual(cluster.client.session);
   expect(leftOver.ended).toBe(null);
   expect(leftOver.replica.isNormalFollower).toBe(true);
+  return { cluster, leftOver, repeatTo };
+}
+
+test("a follower of an earlier attempt evicts no client of the restored cluster before it stops", () => {
+  const { cluster, leftOver } = withLeftOverFollower();
+  // Its own history has the op of the client's `register`, but not the session.
+  expect(leftOver.replica.commitMin).toBeGreaterThanOrEqual(cluster.client.session);
   leftOver.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
   expect(cluster.evictions).toEqual([]);
+});
+
+test("a follower of an earlier attempt confirms no write that the restore has discarded", () => {
+  const { leftOver, repeatTo } = withLeftOverFollower();
+  expect(repeatTo(leftOver)).toBe(0);
 });
 
 test("one file that is restored again does not stop the cluster", () => {
