@@ -151,6 +151,38 @@ async function expectHandOver(first: Means, second: Means): Promise<void> {
   }
 }
 
+/** The kernel's lock lasts until the opener has waited that long, as it does while a killed holder's writes drain. */
+function lockedFor(lastsMs: number): Opener {
+  const prelude = `
+    const lingering = fs.openSync(${JSON.stringify(path)}, "r");
+    const addon = require(${JSON.stringify(resolve("build/pacioli.node"))});
+    if (addon.fileLock(lingering) !== 0) throw new Error("the file is not free");
+    let waitedMs = 0;
+    Atomics.wait = (_array, _index, _value, ms) => {
+      waitedMs += ms;
+      if (waitedMs >= ${lastsMs}) addon.fileUnlock(lingering);
+      return "timed-out";
+    };`;
+  return { prelude };
+}
+
+test("a restart waits for a slow disk to finish the writes of a killed holder", async () => {
+  await end((await open()).child);
+  expect((await open(lockedFor(15_000))).said).toBe("open");
+});
+
+test("a lock that outlasts the wait is not blamed on the killed holder's pid", async () => {
+  await end((await open()).child);
+  const { said } = await open(lockedFor(25_000));
+  expect(said).toMatch(/^ERR_FILE_LOCKED .* in use by another process, or by unfinished writes/);
+});
+
+test("a holder in another container is reported after a short wait", async () => {
+  await end((await open({ place: places["another container"] })).child);
+  const { said } = await open(lockedFor(3000));
+  expect(said).toMatch(/^ERR_FILE_LOCKED .* in use by process \d+ of another container/);
+});
+
 /** macOS without the addon. @param onFlag - What `open` does with O_EXLOCK: an expression that is true to refuse. */
 function macOs(onFlag = "addon.fileLock(fd) !== 0"): Opener {
   const prelude = `

@@ -9,7 +9,7 @@ vi.mock("./id-lock.ts", () => ({ lockById: () => "ENOSYS" }));
 
 test.each(["ENOLCK", "ENOTSUP", "ENOSYS"] as const)("%s means that there are no locks", (name) => {
   fileLock.mockReturnValue(addonError(name));
-  expect(lockByKernel("", 0, () => false)).toEqual({
+  expect(lockByKernel("", 0, () => 0)).toEqual({
     locksFile: false,
     release: expect.any(Function),
   });

@@ -23,8 +23,6 @@ import { lockById } from "./id-lock.ts";
 import { lockByOpening } from "./open-lock.ts";
 import { sleep } from "./sleep.ts";
 
-/** How long to wait for a lock that no running process is known to hold: 2 s in total. */
-const waitMs = 2000;
 const pauseMs = 10;
 /** For attempts that start a command or a listener. */
 const slowPauseMs = 100;
@@ -47,21 +45,21 @@ export interface KernelLocks {
 /**
  * After a process is killed, the kernel keeps its files and their locks until the last operation of its ring has ended.
  * A replica that restarts at once must wait for that, because its predecessor's writes may still be in flight.
- * @param holderRuns - Called while the file is locked: true ends the wait.
+ * @param waitMs - Says how long to wait in total. It is asked after each refusal, because the holder may change.
  * @returns The locks, or the name of the error with which one was refused: "EAGAIN" when it is held.
  */
 export function lockByKernel(
   path: string,
   fd: number,
-  holderRuns: () => boolean,
+  waitMs: () => number,
 ): KernelLocks | { readonly error: string } {
   const addon = loadAddon();
   const onFile =
     addon === null
-      ? waitFor(() => lockBySystem(path, fd), slowPauseMs, holderRuns)
-      : waitFor(() => lockByAddon(addon, fd), pauseMs, holderRuns);
+      ? waitFor(() => lockBySystem(path, fd), slowPauseMs, waitMs)
+      : waitFor(() => lockByAddon(addon, fd), pauseMs, waitMs);
   if (typeof onFile === "string") return { error: onFile };
-  const onId = waitFor(() => lockById(fd), slowPauseMs, holderRuns);
+  const onId = waitFor(() => lockById(fd), slowPauseMs, waitMs);
   if (typeof onId === "string") {
     onFile?.();
     return { error: onId };
@@ -76,11 +74,11 @@ export function lockByKernel(
 }
 
 /** Null: there is no such lock here. */
-function waitFor(lock: () => Attempt, everyMs: number, holderRuns: () => boolean): Attempt | null {
+function waitFor(lock: () => Attempt, everyMs: number, waitMs: () => number): Attempt | null {
   for (let waitedMs = everyMs; ; waitedMs += everyMs) {
     const result = lock();
     if (typeof result === "string" && unsupported.has(result)) return null;
-    if (result !== "EAGAIN" || waitedMs >= waitMs || holderRuns()) return result;
+    if (result !== "EAGAIN" || waitedMs >= waitMs()) return result;
     sleep(everyMs);
   }
 }

@@ -174,13 +174,14 @@ export function reliesOnKernel(holder: LockHolder): boolean {
   return holder.kernelLocked && holder.localDisk;
 }
 
-/** The holder is in this container and has not exited, so waiting for the kernel's lock is pointless. */
-export function holdsHere(holder: LockHolder, own: LockHolder): boolean {
-  return (
-    isSameSystem(holder, own) &&
-    same(holder.container, own.container) &&
-    lookUp(holder, own) !== "ended"
-  );
+/** Only a holder in this container can be looked at. It counts as running unless it has certainly ended. */
+export function stateHere(
+  holder: LockHolder | null,
+  own: LockHolder,
+): "runs" | "ended" | "elsewhere" {
+  if (holder === null || !isSameSystem(holder, own) || !same(holder.container, own.container))
+    return "elsewhere";
+  return lookUp(holder, own) === "ended" ? "ended" : "runs";
 }
 
 export function isThisProcess(holder: LockHolder, own: LockHolder): boolean {
