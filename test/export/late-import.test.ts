@@ -1,7 +1,14 @@
 /** Transfers that were imported after an expiry, with an earlier or equal timestamp: an export orders by timestamp. */
+import { existsSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { amount_max, ChangeEventType, TransferFlags } from "../../src/client/index.ts";
+import {
+  AccountFlags,
+  amount_max,
+  ChangeEventType,
+  TransferFlags,
+} from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
+import { exportFile } from "../../src/tools/copy/export/export-file.ts";
 import type { Source } from "../../src/tools/copy/history/snapshot.ts";
 import * as ledgers from "./ledgers.ts";
 
@@ -140,4 +147,51 @@ test("an import during the export is refused if it can change the result", async
   const afterExpiry = (): Promise<void> =>
     ledgers.untilReleased(ledger, 1n).then(() => importNext(34n));
   await expect(exportWhile(afterExpiry)).rejects.toThrow(refusal);
+});
+
+/** The newest record is of the other kind, so that one of this kind can be imported before it. */
+async function withRoomFor(kind: "accounts" | "transfers") {
+  const ledger = await ledgers.stillLedger();
+  await ledgers.open(
+    ledger,
+    [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
+  );
+  await send(ledger, [move(1n, 1n, 2n, 1n)]);
+  await ledgers.open(ledger, [{ id: 3n, ledger: 2, code: 1 }]);
+  if (kind === "accounts") await send(ledger, [move(2n, 1n, 2n, 1n)]);
+  const earlier = kind === "accounts" ? ledger.queryAccounts({}) : ledger.queryTransfers({});
+  return { ledger, timestamp: (await earlier).at(-1)!.timestamp + 1n };
+}
+
+test.each([
+  ["transfers", "transfers"],
+  ["accounts", "accounts"],
+  ["balances", "accounts"],
+] as const)("an export of %s fails if %s arrive in its snapshot", async (what, kind) => {
+  for (const only of [0, 1, 2]) {
+    const { ledger, timestamp } = await withRoomFor(kind);
+    const arrive = () =>
+      kind === "accounts"
+        ? ledgers.open(ledger, [
+            { id: 4n, ledger: 1, code: 1, flags: AccountFlags.imported, timestamp },
+          ])
+        : send(ledger, [move(4n, 1n, 2n, 1n, { flags: imported, timestamp })]);
+    let arrived: Promise<void> | undefined;
+    const arrivingAt = (query) => async (filter, options) => {
+      if (filter.timestamp_min === 0n) arrived ??= arrive();
+      await arrived;
+      return query(filter, options);
+    };
+    const source: Source = {
+      ...ledger,
+      queryAccounts: arrivingAt(ledger.queryAccounts),
+      queryTransfers: arrivingAt(ledger.queryTransfers),
+    };
+    const path = ledgers.newPath("csv");
+    const running = exportFile(source, { what, format: "csv", path, ledger: only });
+    if (only === 2) await running;
+    else await expect(running).rejects.toThrow(`${kind} were imported during the export`);
+    expect(arrived).toBeDefined();
+    expect(existsSync(path)).toBe(only === 2);
+  }
 });

@@ -2,7 +2,8 @@
  * Whether a ledger has an unfinished move or exact import (docs/protocol/operations.md §16.1). No request shows that, so
  * a cluster is asked for its status, and a ledger in this process is read directly.
  *
- * An import that is not exact, or that brings only books, leaves no mark that could be found here.
+ * An import that is not exact leaves no mark, so an export notices only the records that arrive meanwhile
+ * (history/snapshot.ts). Imported books get new times, and so change no earlier snapshot.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ExtendedClient } from "../../client/client.ts";

@@ -18,7 +18,12 @@ import { historyPages } from "../history/history.ts";
 import { IdMap } from "../history/id-map.ts";
 import { Meter, type ProgressBar } from "../history/meter.ts";
 import { filterPage, newPage, type Page, recordWords } from "../history/page.ts";
-import { latestTimestamp, outsideChains, type Source } from "../history/snapshot.ts";
+import {
+  latestTimestamp,
+  outsideChains,
+  type Source,
+  unlessImportedInto,
+} from "../history/snapshot.ts";
 import type { Encoder, Format } from "./formats.ts";
 import { csvEncoder, jsonlEncoder } from "./text-encoders.ts";
 
@@ -62,7 +67,8 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
   const selection = { since, until, ledger };
 
   if (what === "transfers") {
-    const pages = transfersIn(source, selection, new Meter(progress, "writing"));
+    const rows = transfersIn(source, selection, new Meter(progress, "writing"));
+    const pages = unlessImportedInto(source, "transfers", selection, rows);
     const scope = { ...selection, noTransfers: false };
     return { until, ...(await writeRows(options, scope, transferColumns, pages)) };
   }
@@ -73,7 +79,8 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
   return withTemporary(path, async (temporary) => {
     const spool = await open(temporary, "wx+", 0o600);
     try {
-      const pages = read(source, selection, spool, progress);
+      const rows = read(source, selection, spool, progress);
+      const pages = unlessImportedInto(source, "accounts", selection, rows);
       return { until, ...(await writeRows(options, scope, columns, pages)) };
     } finally {
       await spool.close().catch(() => {});

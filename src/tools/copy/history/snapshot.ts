@@ -15,6 +15,7 @@ import {
   type Transfer,
   TransferFlags,
 } from "../../../client/records.ts";
+import { UserError } from "../../../core/user-error.ts";
 import { copyPage, type Page, type Rows, timestampOf } from "./page.ts";
 
 /** A client or an embedded ledger. */
@@ -113,6 +114,27 @@ export async function latestTimestamp(source: Source): Promise<bigint> {
     }
   }
   return latest;
+}
+
+/**
+ * Passes the pages on, and then throws if a record of that kind has meanwhile arrived in the snapshot. Each imported
+ * record is later than the last of its kind, so the newest one shows that. @param ledger - 0: all.
+ */
+export async function* unlessImportedInto(
+  source: Source,
+  kind: "accounts" | "transfers",
+  { until, ledger }: { readonly until: bigint; readonly ledger: number },
+  rows: AsyncIterable<Page>,
+): AsyncGenerator<Page> {
+  const query = kind === "accounts" ? "queryAccounts" : "queryTransfers";
+  const filter = { ledger, timestamp_max: until, limit: 1, flags: newestFirst };
+  const newest = async () => (until === 0n ? undefined : (await source[query](filter))[0]?.id);
+  const before = await newest();
+  yield* rows;
+  if ((await newest()) === before) return;
+  throw new UserError(
+    `${kind} were imported during the export, so the file could lack some; export again when the import has finished.`,
+  );
 }
 
 /** Moves a timestamp back until it splits no linked chain: half of a chain is a state that never existed. */
