@@ -21,7 +21,12 @@ const batch = 4000;
 
 const faults = {
   // What the kernel does after a disk error.
-  "read-only": { cause: /read-only/, command: (disk) => ["mount", "-o", "remount,abort", disk] },
+  "read-only": {
+    cause: /read-only/,
+    // The kernel answers a sync that is under way with EIO, and only later calls with EROFS.
+    firstCause: /read-only|error 5 \(I\/O error\)/,
+    command: (disk) => ["mount", "-o", "remount,abort", disk],
+  },
   // The device has no sectors any more. The file system may turn read-only before a write reaches it.
   gone: {
     cause: /I\/O error|read error|EIO|read-only/,
@@ -42,7 +47,7 @@ function expectCause(text, cause) {
   doesNotMatch(text, /is a bug|\n|\. [A-Z]/);
 }
 
-async function server({ path, fail, cause }, backend) {
+async function server({ path, fail, firstCause }, backend) {
   equal(pacioli({}, "format", "--cluster=0", "--development", path).status, 0);
   const started = await Server.start(path, { args: [`--backend=${backend}`] });
   await started.call((client) => client.createAccounts([account(1n), account(2n)]));
@@ -51,12 +56,12 @@ async function server({ path, fail, cause }, backend) {
   const write = (client) => client.createTransfers(transfers(batch + 1, 1));
   ok(await started.call(write).then(() => false, Boolean), "a write was acknowledged");
   equal(await started.ended, 1);
-  expectCause(started.lastWords, cause);
+  expectCause(started.lastWords, firstCause);
   return started.lastWords;
 }
 
 /** @param then - What the application does first after the fault. */
-function embedded({ path, fail, cause }, then, { env = {}, before = "" } = {}) {
+function embedded({ path, fail, cause, firstCause }, then, { env = {}, before = "" } = {}) {
   const program = `
     import { execFileSync } from "node:child_process";
     import { openLedger } from ${JSON.stringify(import.meta.resolve("../../dist/embedded/index.js"))};
@@ -84,7 +89,8 @@ function embedded({ path, fail, cause }, then, { env = {}, before = "" } = {}) {
   if (then === write) equal(failures.length, 1);
   if (then === read && cause === faults.gone.cause) match(failures[0], /is unreadable/);
   ok(failures.length <= 1);
-  for (const text of [...failures, reopening]) expectCause(text, cause);
+  for (const text of failures) expectCause(text, firstCause);
+  expectCause(reopening, cause);
   return stdout.trim();
 }
 
@@ -130,12 +136,12 @@ function expectCommandsName(cause, path) {
   }
 }
 
-async function scenario(folder, { cause, command }, use) {
+async function scenario(folder, { cause, firstCause = cause, command }, use) {
   const image = `${folder}.image`;
   const disk = ext4(folder, image, 400);
   const path = join(disk, "0.pacioli");
   const fail = command(disk, image);
-  const said = await use({ path, fail, cause });
+  const said = await use({ path, fail, cause, firstCause });
   if (use === users["server-uring"]) expectCommandsName(cause, path);
 
   unmount(disk);
