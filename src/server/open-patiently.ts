@@ -1,5 +1,4 @@
-/** Opens a data file that another machine may still hold. The process can be stopped while it waits for the lock. */
-import { waitText } from "../io/locks/lock-file.ts";
+/** Opens a data file that another machine or a killed process may still hold. The wait can be stopped. */
 import { LockPatience, LockWait } from "../io/locks/lock-patience.ts";
 
 interface PatientOptions<T> {
@@ -27,7 +26,7 @@ export function openPatiently<T>(options: PatientOptions<T>): void {
       opened = options.open(patience);
     } catch (error) {
       if (!(error instanceof LockWait)) throw error;
-      if (!patience.hasWatched) options.log(waitText(error.pid));
+      if (!patience.hasWatched) options.log(error.message);
       void patience
         .watch(options.isOver)
         .then(() => {

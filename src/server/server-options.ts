@@ -37,10 +37,7 @@ export interface ServerOptions {
   readonly reopened?: boolean;
   /** The previous server's clock. A new clock would accept a wall clock jump that this one ignores. */
   readonly clock?: SteadyClock | undefined;
-  /**
-   * With this option, the constructor throws `LockWait` if another machine's lock has to be watched for long. Without
-   * it, the constructor blocks.
-   */
+  /** With this option, the constructor throws `LockWait` if it must wait long for a lock. Without it, it blocks. */
   readonly patience?: LockPatience | undefined;
   /** Bytes; undefined takes the default. */
   readonly cacheGridBytes: number | undefined;

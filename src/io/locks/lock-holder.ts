@@ -174,14 +174,14 @@ export function reliesOnKernel(holder: LockHolder): boolean {
   return holder.kernelLocked && holder.localDisk;
 }
 
-/** Only a holder in this container can be looked at. It counts as running unless it has certainly ended. */
+/** Only a holder in this container can be looked at. One that is exiting counts as ended, and one in doubt as running. */
 export function stateHere(
   holder: LockHolder | null,
   own: LockHolder,
 ): "runs" | "ended" | "elsewhere" {
   if (holder === null || !isSameSystem(holder, own) || !same(holder.container, own.container))
     return "elsewhere";
-  return lookUp(holder, own) === "ended" ? "ended" : "runs";
+  return lookUp(holder, own) === "ended" || processState(holder) === "exiting" ? "ended" : "runs";
 }
 
 export function isThisProcess(holder: LockHolder, own: LockHolder): boolean {
