@@ -177,15 +177,14 @@ test.each([
           ])
         : send(ledger, [move(4n, 1n, 2n, 1n, { flags: imported, timestamp })]);
     let arrived: Promise<void> | undefined;
-    const arrivingAt = (query) => async (filter, options) => {
-      if (filter.timestamp_min === 0n) arrived ??= arrive();
-      await arrived;
-      return query(filter, options);
+    const beforeQuery = ({ timestamp_min }: { timestamp_min?: bigint | undefined }) => {
+      if (timestamp_min === 0n) arrived ??= arrive();
+      return Promise.resolve(arrived);
     };
     const source: Source = {
       ...ledger,
-      queryAccounts: arrivingAt(ledger.queryAccounts),
-      queryTransfers: arrivingAt(ledger.queryTransfers),
+      queryAccounts: (...args) => beforeQuery(args[0]).then(() => ledger.queryAccounts(...args)),
+      queryTransfers: (...args) => beforeQuery(args[0]).then(() => ledger.queryTransfers(...args)),
     };
     const path = ledgers.newPath("csv");
     const running = exportFile(source, { what, format: "csv", path, ledger: only });
